@@ -52,9 +52,9 @@ public final class Compactor {
     private static final int LEAVES_PER_STEP = 8;
 
     /**
-     * About a millisecond of work, which is how long a request may have to wait for this core. If
-     * the options ask for larger batches, each is divided into steps of this size, and the pause
-     * per batch is divided among these steps.
+     * About a millisecond of work, which is how long a request may have to wait for the compactor's
+     * CPU. If the options ask for larger batches, each is divided into steps of this size, and the
+     * pause per batch is divided among these steps.
      */
     private static final int ENTRIES_PER_STEP_MAX = 250;
 
@@ -75,7 +75,8 @@ public final class Compactor {
          * Called when the history is deleted.
          *
          * @param hash the hash of the entries that the compaction has seen
-         * @param isHashKept whether it has seen all of them, so that members can compare the hash
+         * @param isHashKept whether the store keeps the hash for comparison with other members. It
+         *     does so only if the compaction has seen the same entries as theirs
          */
         default void finished(HashResult hash, boolean isHashKept) {}
     }
@@ -85,7 +86,7 @@ public final class Compactor {
         private final long revision;
 
         /** Revision of the compaction before this one; -1 if there was none. */
-        private final long previous;
+        private final long previousCompactRevision;
 
         /**
          * False for a compaction that resumes after a restart: its hash lacks the entries that it
@@ -98,18 +99,21 @@ public final class Compactor {
         private final Scan scan = new Scan();
 
         /** Where to continue in the index; null once it is done. */
-        private byte @Nullable [] nextKey = new byte[0];
+        private byte @Nullable [] nextIndexKey = new byte[0];
 
         /** Where to continue in the key bucket; null until the index is done. */
-        private byte @Nullable [] nextRevision;
+        private byte @Nullable [] nextBucketKey;
 
         /** A cache for the index lookups that the scan of the key bucket makes. */
-        private final NewestRevisions newest;
+        private final NewestRevisions lookupCache;
 
         /** Whether the compacted index still has revisions up to {@link #revision}. */
         private boolean indexKeepsOldRevisions;
 
-        /** Whether the deletion has begun. From then on, no {@link HeldRevision} can delay it. */
+        /**
+         * Whether the deletion has begun. From then on, a response that still reads an old revision
+         * cannot delay it.
+         */
         private boolean hasBegun;
 
         /** The first damaged page that the scan has met. */
@@ -118,11 +122,11 @@ public final class Compactor {
         /** Whether a damaged page has ended the last batch. */
         private boolean isAtDamage;
 
-        Job(long revision, long previous, boolean mayKeepHash) {
+        Job(long revision, long previousCompactRevision, boolean mayKeepHash) {
             this.revision = revision;
-            this.previous = previous;
+            this.previousCompactRevision = previousCompactRevision;
             this.mayKeepHash = mayKeepHash;
-            this.newest = new NewestRevisions(revision);
+            this.lookupCache = new NewestRevisions(revision);
             crc.update("key".getBytes(US_ASCII)); // the bucket's name, as in etcd
         }
     }
@@ -130,9 +134,9 @@ public final class Compactor {
     private final KeyValueStore store;
 
     /** The revisions that responses in progress still read. */
-    private final HeldRevisions held;
+    private final HeldRevisions heldRevisions;
 
-    private final int batchLimit;
+    private final int entriesPerStep;
     private final long pauseNanos;
     private final ArrayDeque<Job> jobs = new ArrayDeque<>();
 
@@ -158,18 +162,18 @@ public final class Compactor {
     private volatile Runnable wakeUp = () -> {};
     private volatile Observer observer = new Observer() {};
 
-    Compactor(KeyValueStore store, HeldRevisions held, StoreOptions options) {
+    Compactor(KeyValueStore store, HeldRevisions heldRevisions, StoreOptions options) {
         this.store = store;
-        this.held = held;
-        this.batchLimit = Math.min(options.compactionBatchLimit(), ENTRIES_PER_STEP_MAX);
-        double share = (double) batchLimit / options.compactionBatchLimit();
+        this.heldRevisions = heldRevisions;
+        this.entriesPerStep = Math.min(options.compactionBatchLimit(), ENTRIES_PER_STEP_MAX);
+        double share = (double) entriesPerStep / options.compactionBatchLimit();
         this.pauseNanos = (long) (share * options.compactionPauseNanos());
     }
 
     /** Sets a callback that runs, on any thread, when there is work. */
     public void onWork(Runnable wakeUp) {
         this.wakeUp = wakeUp;
-        held.onRelease(wakeUp);
+        heldRevisions.onRelease(wakeUp);
     }
 
     /** Replaces the observer. Any thread. */
@@ -191,18 +195,19 @@ public final class Compactor {
     public boolean isIndexNext() {
         synchronized (jobs) {
             Job next = jobs.peek();
-            return next != null && next.nextKey != null;
+            return next != null && next.nextIndexKey != null;
         }
     }
 
     /**
      * Adds a compaction. The result completes when its data is deleted.
      *
-     * @param previous the revision of the compaction before it; -1 if there was none
+     * @param previousCompactRevision the revision of the compaction before it; -1 if there was none
      * @param mayKeepHash false if it resumes after a restart, so that its hash is incomplete
      */
-    CompletionStage<Void> schedule(long revision, long previous, boolean mayKeepHash) {
-        Job job = new Job(revision, previous, mayKeepHash);
+    CompletionStage<Void> schedule(
+            long revision, long previousCompactRevision, boolean mayKeepHash) {
+        Job job = new Job(revision, previousCompactRevision, mayKeepHash);
         synchronized (jobs) {
             jobs.add(job);
         }
@@ -221,8 +226,8 @@ public final class Compactor {
     }
 
     /**
-     * Forgets all jobs and saves nothing any more. Call this before the store, its file or its
-     * leases are replaced. Waits for a running step.
+     * Cancels all compactions, and stops saving the index. Call this before the store, its file or
+     * its leases are replaced. Waits for a running step.
      */
     public synchronized void clear() {
         synchronized (jobs) {
@@ -237,8 +242,8 @@ public final class Compactor {
     }
 
     /** Switches to the saved index of a state that the store has just read from its database. */
-    synchronized void use(RestoredState restored) {
-        savedIndex = restored.saved();
+    synchronized void useSavedIndexOf(RestoredState restored) {
+        savedIndex = restored.savedIndex();
         restored.published().backend().indexSupport().onGrowth(() -> wakeUp.run());
         wakeUp.run();
     }
@@ -255,24 +260,25 @@ public final class Compactor {
             return false;
         }
         try {
-            // step returns true when the save has ended. Waiters also wait for a further save that
-            // is already due.
+            // step returns true when the save has ended. If another save is already due, the
+            // callers of saveIndexSoon wait for that one too.
             if (savedIndex.step(store) && !awaitedSaves.isEmpty() && !savedIndex.hasWork()) {
                 backend().forceCommit();
                 awaitedSaves.forEach(done -> done.complete(null));
                 awaitedSaves.clear();
             }
         } catch (DatabaseException.Corrupted e) {
-            // A compaction may only delete revisions after the save. It has failed, so stop all
-            // writing.
+            // A compaction may only delete revisions once the index is saved. The save has failed,
+            // so stop all writing.
             backend().stopWriting(e);
         }
         return true;
     }
 
     /**
-     * Saves the index soon, so that the next start need not read a page that is known to be
-     * damaged. The result completes once the save is durable, and never if no save is possible.
+     * Saves the index soon. The next start then loads the index instead of rebuilding it, and so
+     * need not read a page that is known to be damaged. The result completes once the save is
+     * durable. If no save is possible, it never completes.
      */
     public synchronized CompletionStage<Void> saveIndexSoon() {
         if (savedIndex != null) {
@@ -308,7 +314,7 @@ public final class Compactor {
     private boolean isCompactingIndex() {
         synchronized (jobs) {
             Job job = jobs.peek();
-            return job != null && job.hasBegun && job.nextKey != null;
+            return job != null && job.hasBegun && job.nextIndexKey != null;
         }
     }
 
@@ -323,19 +329,19 @@ public final class Compactor {
      */
     public synchronized int doWork(long nowNanos) {
         Job job;
-        long newestRevision;
+        long lastJobRevision;
         synchronized (jobs) {
             job = jobs.peekFirst();
-            newestRevision = jobs.isEmpty() ? -1 : jobs.getLast().revision;
+            lastJobRevision = jobs.isEmpty() ? -1 : jobs.getLast().revision;
         }
-        held.endOverdue(newestRevision, nowNanos);
+        heldRevisions.endOverdue(lastJobRevision, nowNanos);
         if (saveIndexStep()) {
             return 1;
         }
         if (job == null || (isPausing && nowNanos - notBeforeNanos < 0)) {
             return 0;
         }
-        if (!job.hasBegun && !held.beginDeletion(job.revision)) {
+        if (!job.hasBegun && !heldRevisions.tryBeginDeletion(job.revision)) {
             return 0;
         }
         if (!job.hasBegun) {
@@ -347,7 +353,7 @@ public final class Compactor {
         try {
             step(job);
         } catch (DatabaseException.Corrupted e) {
-            // The next compaction begins at the first entry again.
+            // Give up this compaction. The next one begins at the first entry again.
             job.damage = e;
             finish(job);
         }
@@ -355,7 +361,7 @@ public final class Compactor {
     }
 
     private void step(Job job) {
-        if (job.nextKey != null) {
+        if (job.nextIndexKey != null) {
             // Pause if a thread waits for the apply lock. Otherwise, the next step would take the
             // lock again before that thread is awake.
             isPausing = compactIndex(job);
@@ -368,33 +374,33 @@ public final class Compactor {
 
     /** Processes a few leaves. Returns whether another thread had to wait for that. */
     private boolean compactIndex(Job job) {
-        PublishedState now = store.published();
+        PublishedState state = store.published();
         boolean hasDelayedOthers;
-        now.backend().beginMaintenance(); // takes the apply lock
+        state.backend().beginMaintenance(); // takes the apply lock
         try {
             // If damage has made a log entry fail, the index may contain some of its changes, which
             // must not be published.
-            now.backend().requireUndamaged();
-            byte[] next = job.nextKey;
+            state.backend().requireUndamaged();
+            byte[] next = job.nextIndexKey;
             for (int i = 0; next != null && i < LEAVES_PER_STEP; i++) {
-                next = now.index().compact(next, job.revision);
+                next = state.index().compactLeaf(next, job.revision);
             }
-            job.nextKey = next;
+            job.nextIndexKey = next;
             store.publishIndex();
-            hasDelayedOthers = now.backend().isApplyLockAwaited();
+            hasDelayedOthers = state.backend().isApplyLockAwaited();
         } finally {
-            now.backend().endMaintenance();
+            state.backend().endMaintenance();
         }
-        if (job.nextKey == null) {
-            startScan(job, now.backend());
+        if (job.nextIndexKey == null) {
+            startScan(job, state.backend());
         }
         return hasDelayedOthers;
     }
 
     private void startScan(Job job, Backend backend) {
-        job.nextRevision = new byte[RevisionKey.PUT_BYTES]; // all zeros: before the first entry
+        job.nextBucketKey = new byte[RevisionKey.PUT_BYTES]; // all zeros: before the first entry
         // Make a save due, because the saved index still has the removed revisions.
-        Objects.requireNonNull(savedIndex).compacted();
+        Objects.requireNonNull(savedIndex).onIndexCompacted();
         // The data to delete must be in the page store, and so must the record that this compaction
         // was accepted.
         backend.flush();
@@ -403,7 +409,7 @@ public final class Compactor {
         try {
             PublishedState pinned = store.published();
             job.indexKeepsOldRevisions =
-                    pinned.index().newReader().knowsUpTo(pinned.root(), job.revision);
+                    pinned.index().newReader().hasAnyRevisionUpTo(pinned.root(), job.revision);
         } finally {
             backend.epochs().unpin(ticket);
         }
@@ -412,22 +418,23 @@ public final class Compactor {
     /** Processes one batch. Returns whether it was the last one. */
     private boolean scanStep(Job job) {
         Backend backend = store.published().backend();
-        boolean[] last = {false};
+        boolean[] isLastBatch = {false};
         backend.rewriteRevisions(write -> {
             int ticket = backend.epochs().pin();
             try {
-                last[0] = scanBatch(job, write, store.published());
+                isLastBatch[0] = scanBatch(job, write, store.published());
             } finally {
                 backend.epochs().unpin(ticket);
             }
-            if (last[0] && job.damage == null) {
+            if (isLastBatch[0] && job.damage == null) {
                 Bucket meta = Objects.requireNonNull(write.bucket(SchemaBucket.META.nameBytes()));
                 meta.put(
                         MetaKeys.finishedCompactRevision(),
                         RevisionKey.encode(job.revision, /* sub= */ 0, /* tombstone= */ false));
             }
         });
-        return job.isAtDamage ? !skipDamage(job, backend) : last[0];
+        // If damage has ended the batch, the scan goes on unless no readable entry follows.
+        return job.isAtDamage ? !skipDamage(job, backend) : isLastBatch[0];
     }
 
     /**
@@ -438,10 +445,10 @@ public final class Compactor {
         job.isAtDamage = false;
         try (ReadTransaction read = backend.flushedRead()) {
             Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
-            byte[] from = Objects.requireNonNull(job.nextRevision);
+            byte[] from = Objects.requireNonNull(job.nextBucketKey);
             Cursor cursor = bucket.cursor();
             byte[] next = cursor.seekIntact(from) ? cursor.keyBytes() : null;
-            job.nextRevision = next;
+            job.nextBucketKey = next;
             return next != null && !Arrays.equals(next, from);
         }
     }
@@ -450,7 +457,7 @@ public final class Compactor {
      * Moves the cursor to the key {@code to}, or to the next entry if that is null. Returns false
      * at the end, and at a damaged page, which it notes in the job.
      */
-    private static boolean move(Job job, Cursor cursor, byte @Nullable [] to) {
+    private static boolean seekOrNext(Job job, Cursor cursor, byte @Nullable [] to) {
         try {
             return to == null ? cursor.next() : cursor.seek(to);
         } catch (DatabaseException.Corrupted e) {
@@ -468,26 +475,28 @@ public final class Compactor {
         Bucket bucket = Objects.requireNonNull(write.bucket(SchemaBucket.KEY.nameBytes()));
         IndexReader index = pinned.index().newReader();
         Cursor cursor = job.scan.cursor(bucket);
-        byte[] from = Objects.requireNonNull(job.nextRevision);
-        boolean more = move(job, cursor, from);
+        byte[] from = Objects.requireNonNull(job.nextBucketKey);
+        boolean more = seekOrNext(job, cursor, from);
         long bytes = 0;
-        for (int i = 0; i < batchLimit && bytes < BYTES_PER_STEP_MAX; i++) {
+        for (int i = 0; i < entriesPerStep && bytes < BYTES_PER_STEP_MAX; i++) {
             if (!more) {
                 return true;
             }
             cursor.key(key);
             cursor.value(value);
             RevisionKey.check(key.segment(), key.offset(), key.length());
-            long main = RevisionKey.main(key.segment(), key.offset());
-            if (main > job.revision) {
+            long mainRevision = RevisionKey.main(key.segment(), key.offset());
+            if (mainRevision > job.revision) {
                 return true;
             }
             int sub = RevisionKey.sub(key.segment(), key.offset());
             pair.wrap(value.segment(), value.offset(), value.length());
-            boolean isInIndex = index.contains(pinned.root(), pair.key(), main, sub, job.newest);
-            hash(job, main, isInIndex);
+            boolean isInIndex =
+                    index.containsRevision(
+                            pinned.root(), pair.key(), mainRevision, sub, job.lookupCache);
+            addEntryToHash(job, mainRevision, isInIndex);
             bytes += value.length();
-            job.nextRevision = RevisionKey.encode(main, sub + 1, /* tombstone= */ false);
+            job.nextBucketKey = RevisionKey.encode(mainRevision, sub + 1, /* tombstone= */ false);
             boolean isKeptTombstone =
                     job.damage != null
                             && RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
@@ -495,23 +504,29 @@ public final class Compactor {
                 cursor.delete();
                 deletedEntries.increment();
             }
-            more = move(job, cursor, /* to= */ null);
+            more = seekOrNext(job, cursor, /* to= */ null);
         }
         return !more;
     }
 
     /**
-     * Adds the current entry to the hash if HashKV at the job's revision would include it. Up to
-     * the previous compaction's revision, an entry counts only if the index still has it. But as in
-     * etcd, all of these entries count if the index keeps no revision up to the job's. Tombstones
-     * at exactly the previous compaction's revision never count, because some etcd releases delete
-     * them and others do not.
+     * Adds the current entry to the hash if HashKV at the job's revision would include it. Two
+     * kinds of entries are left out:
+     *
+     * <ul>
+     *   <li>Entries up to the previous compaction's revision that the index no longer has. As in
+     *       etcd, this rule only applies if the index keeps some revision up to the job's.
+     *   <li>Tombstones at exactly the previous compaction's revision, because some etcd releases
+     *       delete them and others do not.
+     * </ul>
      */
-    private void hash(Job job, long main, boolean isInIndex) {
+    private void addEntryToHash(Job job, long mainRevision, boolean isInIndex) {
         boolean tombstone = RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
         boolean skipped =
-                (main <= job.previous && job.indexKeepsOldRevisions && !isInIndex)
-                        || (main == job.previous && tombstone);
+                (mainRevision <= job.previousCompactRevision
+                                && job.indexKeepsOldRevisions
+                                && !isInIndex)
+                        || (mainRevision == job.previousCompactRevision && tombstone);
         if (!skipped) {
             job.crc.update(key.segment(), key.offset(), key.length());
             job.crc.update(value.segment(), value.offset(), value.length());
@@ -523,12 +538,16 @@ public final class Compactor {
         DatabaseException.Corrupted damage = job.damage;
         boolean isHashKept = job.mayKeepHash && damage == null && !hasSkippedDamage;
         if (isHashKept) {
-            store.keepCompactionHash(job.revision, job.previous, job.crc.value());
+            store.keepCompactionHash(job.revision, job.previousCompactRevision, job.crc.value());
         }
         if (damage == null) {
             long hash = Integer.toUnsignedLong((int) job.crc.value());
             observer.finished(
-                    new HashResult(hash, job.previous, job.revision, store.currentRevision()),
+                    new HashResult(
+                            hash,
+                            job.previousCompactRevision,
+                            job.revision,
+                            store.currentRevision()),
                     isHashKept);
         }
         synchronized (jobs) {

@@ -20,12 +20,13 @@ public final class HeldRevision implements AutoCloseable {
      * The store's former state, if a leader's snapshot has replaced it with one that lacks this
      * revision. Reads then use this former state.
      */
-    private @Nullable PublishedState replaced;
+    private @Nullable PublishedState replacedState;
 
     /**
-     * The handle of the pin that keeps the memory and pages of {@link #replaced} from being reused.
+     * Identifies the pin that keeps the memory and pages of {@link #replacedState} from being
+     * reused.
      */
-    private int replacedTicket;
+    private int pinTicket;
 
     private boolean isEnded;
 
@@ -50,7 +51,7 @@ public final class HeldRevision implements AutoCloseable {
         if (isEnded) {
             throw Reason.COMPACTED.exception();
         }
-        PublishedState old = replaced;
+        PublishedState old = replacedState;
         return old == null ? store.read(revision) : store.readReplaced(old, revision);
     }
 
@@ -59,21 +60,21 @@ public final class HeldRevision implements AutoCloseable {
      * revision is about to replace it.
      */
     synchronized void pinReplacedState(PublishedState old) {
-        if (!isEnded && replaced == null) {
-            replaced = old;
-            replacedTicket = old.backend().epochs().pin();
+        if (!isEnded && replacedState == null) {
+            replacedState = old;
+            pinTicket = old.backend().epochs().pin();
         }
     }
 
-    synchronized boolean isOfReplacedState() {
-        return replaced != null;
+    synchronized boolean readsReplacedState() {
+        return replacedState != null;
     }
 
     /** Makes further reads fail, and unpins the replaced state if there is one. */
     synchronized void end() {
-        PublishedState old = replaced;
+        PublishedState old = replacedState;
         if (!isEnded && old != null) {
-            old.backend().epochs().unpin(replacedTicket);
+            old.backend().epochs().unpin(pinTicket);
         }
         isEnded = true;
     }
@@ -82,6 +83,6 @@ public final class HeldRevision implements AutoCloseable {
     @Override
     public void close() {
         end();
-        holds.released(this);
+        holds.release(this);
     }
 }

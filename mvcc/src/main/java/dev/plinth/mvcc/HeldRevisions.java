@@ -7,14 +7,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the {@linkplain HeldRevision revisions} that responses in progress still read, and makes
- * compactions wait for them.
+ * compactions wait for them. Each such {@link HeldRevision} is called a <em>hold</em>.
  *
  * <p>An accepted compaction immediately rejects new reads below its revision. But it deletes
- * nothing while an older response is still being sent. No new response can start below that
- * revision, so it only waits for those already in progress. Because a client may be arbitrarily
- * slow, it waits at most {@link #WAIT_NANOS_MAX} for each; after that, the response ends with an
- * error. If a leader's snapshot replaces the store's state and lacks a held revision, the old state
- * is kept for that response, with the same time limit.
+ * nothing while a response for such a revision is still being sent. Because a client may be
+ * arbitrarily slow, the compaction waits at most {@link #WAIT_NANOS_MAX} for each response; after
+ * that, the response ends with an error.
+ *
+ * <p>A <em>replacement</em> of the store's state by a leader's snapshot is similar. If the snapshot
+ * lacks a held revision, the old state is kept for that response, with the same time limit.
  *
  * <p>Any thread may use it. The lock is only held during a map operation.
  */
@@ -28,7 +29,7 @@ final class HeldRevisions {
      * Maps each hold to the time since which a compaction or replacement has waited for it, or to
      * {@link #NOT_AWAITED}.
      */
-    private final Map<HeldRevision, Long> held = new HashMap<>();
+    private final Map<HeldRevision, Long> waitStartNanosByHold = new HashMap<>();
 
     /** History below this revision may be incomplete. */
     private long deletedBelow;
@@ -50,15 +51,15 @@ final class HeldRevisions {
             return null;
         }
         HeldRevision hold = new HeldRevision(store, this, revision);
-        held.put(hold, NOT_AWAITED);
+        waitStartNanosByHold.put(hold, NOT_AWAITED);
         return hold;
     }
 
     /** Forgets a hold that was closed, and wakes the threads that may wait for it. */
-    void released(HeldRevision one) {
+    void release(HeldRevision hold) {
         Runnable callback;
         synchronized (this) {
-            if (held.remove(one) == null) {
+            if (waitStartNanosByHold.remove(hold) == null) {
                 return;
             }
             notifyAll();
@@ -68,24 +69,24 @@ final class HeldRevisions {
     }
 
     /**
-     * Ends the holds that have delayed a compaction or replacement for too long. The wait for a
-     * hold counts from the first call that finds it delaying one.
+     * Ends the holds that have delayed a compaction or replacement for too long. A hold's time
+     * starts when this method first finds it in the way.
      *
      * @param compactRevision revision of the newest compaction that is waiting to delete; -1 if
      *     there is none
      */
     synchronized void endOverdue(long compactRevision, long nowNanos) {
-        Iterator<Map.Entry<HeldRevision, Long>> all = held.entrySet().iterator();
+        Iterator<Map.Entry<HeldRevision, Long>> all = waitStartNanosByHold.entrySet().iterator();
         while (all.hasNext()) {
-            Map.Entry<HeldRevision, Long> one = all.next();
-            HeldRevision revision = one.getKey();
-            if (revision.revision() >= compactRevision && !revision.isOfReplacedState()) {
+            Map.Entry<HeldRevision, Long> entry = all.next();
+            HeldRevision hold = entry.getKey();
+            if (hold.revision() >= compactRevision && !hold.readsReplacedState()) {
                 continue;
             }
-            if (one.getValue() == NOT_AWAITED) {
-                one.setValue(nowNanos);
-            } else if (nowNanos - one.getValue() >= WAIT_NANOS_MAX) {
-                revision.end();
+            if (entry.getValue() == NOT_AWAITED) {
+                entry.setValue(nowNanos);
+            } else if (nowNanos - entry.getValue() >= WAIT_NANOS_MAX) {
+                hold.end();
                 all.remove();
                 notifyAll();
             }
@@ -98,9 +99,9 @@ final class HeldRevisions {
      *
      * @return false if the compaction must wait
      */
-    synchronized boolean beginDeletion(long compactRevision) {
-        for (HeldRevision one : held.keySet()) {
-            if (one.revision() < compactRevision && !one.isOfReplacedState()) {
+    synchronized boolean tryBeginDeletion(long compactRevision) {
+        for (HeldRevision hold : waitStartNanosByHold.keySet()) {
+            if (hold.revision() < compactRevision && !hold.readsReplacedState()) {
                 return false;
             }
         }
@@ -113,26 +114,26 @@ final class HeldRevisions {
      * {@code newDeletedBelow}. The holds below that revision pin the old state, and read from it
      * from now on.
      */
-    synchronized void replace(PublishedState old, long newDeletedBelow) {
-        for (HeldRevision one : held.keySet()) {
-            if (one.revision() < newDeletedBelow) {
-                one.pinReplacedState(old);
+    synchronized void beforeStateReplaced(PublishedState old, long newDeletedBelow) {
+        for (HeldRevision hold : waitStartNanosByHold.keySet()) {
+            if (hold.revision() < newDeletedBelow) {
+                hold.pinReplacedState(old);
             }
         }
         deletedBelow = Math.max(deletedBelow, newDeletedBelow);
     }
 
     /** Waits until no response reads from a replaced state. {@link #endOverdue} limits the wait. */
-    synchronized void awaitReplaced() throws InterruptedException {
-        while (held.keySet().stream().anyMatch(HeldRevision::isOfReplacedState)) {
+    synchronized void awaitReadersOfReplacedStates() throws InterruptedException {
+        while (waitStartNanosByHold.keySet().stream().anyMatch(HeldRevision::readsReplacedState)) {
             wait();
         }
     }
 
     /** Ends all holds, because the store is closing. */
     synchronized void endAll() {
-        held.keySet().forEach(HeldRevision::end);
-        held.clear();
+        waitStartNanosByHold.keySet().forEach(HeldRevision::end);
+        waitStartNanosByHold.clear();
         notifyAll();
     }
 }

@@ -33,18 +33,18 @@ import org.jspecify.annotations.Nullable;
  * may call the other methods.
  *
  * <p>The newest state is a single immutable object, {@code published}, which a write transaction
- * replaces when it ends. A reader pins an epoch, which keeps the memory and pages that it can see
- * from being reused, and loads that object. It then finds keys in the index as of that moment, and
- * their values in the write buffer or, if they were flushed, in the page store, which is the
- * database file. A compaction first increases {@code compactRevision}. Readers load that last, so
- * they never look for data that is being deleted.
+ * replaces when it ends. A reader first pins an epoch, so that the writer does not reuse the memory
+ * and pages that the reader can see. Then it loads {@code published}, and finds keys in that
+ * state's index. Their values are in the write buffer or, after a flush, in the page store (the
+ * database file). A compaction increases {@code compactRevision} before it deletes anything.
+ * Readers load that field last, so they never look for data that is being deleted.
  */
 public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private static final long CLOSE_WAIT_SECONDS = 10;
 
     private final StoreOptions options;
     private final Lessor lessor;
-    private final HeldRevisions held;
+    private final HeldRevisions heldRevisions;
     private final Compactor compactor;
     private final CompactionHashes compactionHashes = new CompactionHashes();
     private final WatchHub watchHub;
@@ -52,7 +52,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private final WriteView writeView;
 
     /** The states that {@link #restore} has replaced, and whose indexes may still have readers. */
-    private final List<PublishedState> replaced = new ArrayList<>();
+    private final List<PublishedState> replacedStates = new ArrayList<>();
 
     private volatile PublishedState published;
     private volatile long compactRevision;
@@ -64,8 +64,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         this.published = restored.published();
         this.compactRevision = restored.compactRevision();
         this.writeView = new WriteView(this, lessor, quotas, published);
-        this.held = new HeldRevisions(compactRevision);
-        this.compactor = new Compactor(this, held, options);
+        this.heldRevisions = new HeldRevisions(compactRevision);
+        this.compactor = new Compactor(this, heldRevisions, options);
         this.watchHub = new WatchHub(new StoreHistory(this), published.revision());
     }
 
@@ -87,7 +87,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     public static KeyValueStore open(Backend backend, Lessor lessor, StoreOptions options) {
         RestoredState restored = RestoredState.from(backend, lessor, options);
         KeyValueStore store = new KeyValueStore(restored, lessor, options);
-        store.compactor.use(restored);
+        store.compactor.useSavedIndexOf(restored);
         store.restoreQuotas();
         store.resumeCompaction(restored);
         return store;
@@ -120,14 +120,15 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * Keeps a revision readable for a response that is sent in several parts, even if it is
-     * compacted. Close it soon: history that it needs is not deleted until then.
+     * Keeps a revision readable for a response that is sent in several parts, even if the revision
+     * is compacted meanwhile. Close the result soon, because it keeps compactions from deleting
+     * that history.
      *
      * @param revision a revision that the caller has read in a view that is still open
      * @return null if it was compacted in the meantime; then start reading again
      */
     public @Nullable HeldRevision hold(long revision) {
-        return held.hold(this, revision);
+        return heldRevisions.hold(this, revision);
     }
 
     /**
@@ -137,19 +138,19 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     ReadView read(long heldRevision) {
         while (true) {
             Backend backend = published.backend();
-            int ticket = backend.epochs().pin();
+            int pinTicket = backend.epochs().pin();
             if (isClosed) {
-                backend.epochs().unpin(ticket);
+                backend.epochs().unpin(pinTicket);
                 throw new DatabaseException.NotOpen();
             }
-            PublishedState seen = published;
-            if (!isSame(seen.backend(), backend)) {
+            PublishedState state = published;
+            if (!isSame(state.backend(), backend)) {
                 // A snapshot has replaced the backend between the two loads.
-                backend.epochs().unpin(ticket);
+                backend.epochs().unpin(pinTicket);
                 continue;
             }
-            ReadView view = view(seen, ticket, heldRevision);
-            if (compactRevision <= seen.revision() || heldRevision < Long.MAX_VALUE) {
+            ReadView view = view(state, pinTicket, heldRevision);
+            if (compactRevision <= state.revision() || heldRevision < Long.MAX_VALUE) {
                 return view;
             }
             // Since we loaded the state, a compaction has passed its revision. A read of the
@@ -176,19 +177,19 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         return view(old, old.backend().epochs().pin(), heldRevision);
     }
 
-    private ReadView view(PublishedState seen, int ticket, long heldRevision) {
-        Backend backend = seen.backend();
-        // Load the write buffer before the page store's state (the generation). A flush in between
-        // then cannot hide a revision from both.
+    private ReadView view(PublishedState state, int pinTicket, long heldRevision) {
+        Backend backend = state.backend();
+        // Load the write buffer before the page store's state (the generation). In the other order,
+        // a flush between the two loads could leave a revision in neither of them.
         RevisionSegment[] segments = backend.revisions().segments();
         Generation generation = backend.generation();
         return new PinnedView(
                 this,
                 backend.epochs(),
-                ticket,
-                new RangeReader(seen.index().newReader(), new ValueLocator(segments, generation)),
-                seen.root(),
-                seen.revision(),
+                pinTicket,
+                new RangeReader(state.index().newReader(), new ValueLocator(segments, generation)),
+                state.root(),
+                state.revision(),
                 Math.min(compactRevision, heldRevision));
     }
 
@@ -233,7 +234,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         published = next;
         // Begin a new epoch, and let the index reuse its replaced nodes once the readers of earlier
         // epochs are gone.
-        next.index().published(next.backend().epochs().advance());
+        next.index().retireReplacedNodes(next.backend().epochs().advance());
     }
 
     PublishedState published() {
@@ -252,11 +253,11 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         if (revision <= compactRevision) {
             throw MvccException.Reason.COMPACTED.exception();
         }
-        PublishedState now = published;
-        if (revision > now.revision()) {
+        PublishedState state = published;
+        if (revision > state.revision()) {
             throw MvccException.Reason.FUTURE_REVISION.exception();
         }
-        Backend backend = now.backend();
+        Backend backend = state.backend();
         long previous = compactRevision;
         backend.beginMaintenance(); // takes the lock that changes of the backend need
         try {
@@ -310,7 +311,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      *     for it
      */
     public Usage usage(PrefixLevels levels, int limit) {
-        return StoreUsage.of(this, levels, limit);
+        return StoreUsage.measure(this, levels, limit);
     }
 
     /** The hashes from recent compactions, newest revision first; at most ten. */
@@ -318,8 +319,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         return compactionHashes.newestFirst(currentRevision());
     }
 
-    void keepCompactionHash(long revision, long previous, long hash) {
-        compactionHashes.add(revision, previous, hash);
+    void keepCompactionHash(long revision, long previousCompactRevision, long hash) {
+        compactionHashes.add(revision, previousCompactRevision, hash);
     }
 
     // The next three methods serve watchers that ask for prev_kv: the pair that the key had just
@@ -357,11 +358,11 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
             if (EventEncoder.previousSize(found.encodedSize(0)) > addedBytesMax) {
                 return null;
             }
-            byte[] both =
+            byte[] eventWithPrevious =
                     EventEncoder.withPrevious(
                             event, found.memory(0), found.encodedOffset(0), found.encodedSize(0));
             found.recheck();
-            return both;
+            return eventWithPrevious;
         } catch (MvccException compacted) {
             return event;
         }
@@ -395,53 +396,53 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
                 restored.compactRevision(),
                 compactRevision);
         PublishedState old = published;
-        held.replace(old, restored.compactRevision());
+        heldRevisions.beforeStateReplaced(old, restored.compactRevision());
         // Set this before publishing the new state, because no one may read its incomplete history.
         compactRevision = restored.compactRevision();
         published = restored.published();
-        writeView.use(published);
+        writeView.switchTo(published);
         restoreQuotas();
         old.backend().epochs().advance();
-        synchronized (replaced) {
-            replaced.add(old);
+        synchronized (replacedStates) {
+            replacedStates.add(old);
         }
-        closeReplaced();
+        closeUnusedIndexes();
         watchHub.restored(published.revision());
-        compactor.use(restored);
+        compactor.useSavedIndexOf(restored);
         resumeCompaction(restored);
     }
 
     /**
-     * Waits until no response reads from replaced states, which takes a few minutes at most, then
-     * frees them. Any thread except the compactor's.
+     * Frees the states that {@link #restore} has replaced. First waits until no response reads from
+     * them, which takes a few minutes at most. Do not call this on the compactor's thread.
      */
     public void awaitReplaced() throws InterruptedException {
-        held.awaitReplaced();
-        closeReplaced();
+        heldRevisions.awaitReadersOfReplacedStates();
+        closeUnusedIndexes();
     }
 
     /** Frees the indexes of replaced states that no one reads any more. */
-    private void closeReplaced() {
-        synchronized (replaced) {
-            replaced.removeIf(old -> {
-                boolean unread = !old.backend().epochs().isPinned();
-                if (unread) {
+    private void closeUnusedIndexes() {
+        synchronized (replacedStates) {
+            replacedStates.removeIf(old -> {
+                boolean hasNoReaders = !old.backend().epochs().hasPins();
+                if (hasNoReaders) {
                     old.index().close();
                 }
-                return unread;
+                return hasNoReaders;
             });
         }
     }
 
     /** Native memory used by the index, in bytes. */
     public long indexMemoryBytes() {
-        return published.index().memoryBytes();
+        return published.index().reservedBytes();
     }
 
     /**
      * The part of {@link #indexMemoryBytes} that holds keys and revisions. Replaced nodes do not
-     * count, because the next write after their last reader reuses them. Other threads see it a
-     * little late.
+     * count, because they are reused once their last reader is gone. Threads other than the apply
+     * thread may see a slightly outdated value.
      */
     public long indexUsedBytes() {
         return published.index().liveBytes();
@@ -464,9 +465,9 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     void closeWithin(long seconds) {
         isClosed = true;
         compactor.clear();
-        held.endAll();
+        heldRevisions.endAll();
         var _ = published.backend().epochs().awaitUnpinned(seconds, TimeUnit.SECONDS);
-        closeReplaced();
+        closeUnusedIndexes();
         published.index().close();
     }
 }

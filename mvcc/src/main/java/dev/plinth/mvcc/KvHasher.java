@@ -26,9 +26,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An entry at or below the compaction revision only counts if it is still the state of its key
  * at the hashed revision. We ask the index about each such entry instead of collecting them in a
- * set first. The index's answers only change with a compaction, not with later writes. So we pin
- * the index, which keeps its memory from being reused, only for a thousand entries at a time, and
- * restart the scan if a compaction was accepted in the meantime.
+ * set first. The index's answers only change with a compaction, not with later writes. So we need
+ * not pin the index for the whole scan, which would keep its memory from being reused. We pin it
+ * for a thousand entries at a time, and restart the scan if a compaction was accepted in the
+ * meantime.
  */
 final class KvHasher {
     private static final int ENTRIES_PER_PIN = 1000;
@@ -40,11 +41,11 @@ final class KvHasher {
     private static final long REPLACED = -1;
 
     private final KeyValueStore store;
-    private final CompactionHashes cached;
+    private final CompactionHashes compactionHashes;
 
-    KvHasher(KeyValueStore store, CompactionHashes cached) {
+    KvHasher(KeyValueStore store, CompactionHashes compactionHashes) {
         this.store = store;
-        this.cached = cached;
+        this.compactionHashes = compactionHashes;
     }
 
     /**
@@ -56,7 +57,8 @@ final class KvHasher {
             long current = store.currentRevision();
             // After a compaction to 0, etcd caches a hash for 0 and then returns it for "current"
             // forever. We do not copy this bug.
-            HashResult cachedResult = revision == 0 ? null : cached.find(revision, current);
+            HashResult cachedResult =
+                    revision == 0 ? null : compactionHashes.find(revision, current);
             if (cachedResult != null) {
                 return cachedResult;
             }
@@ -67,20 +69,20 @@ final class KvHasher {
             if (revision > current) {
                 throw MvccException.Reason.FUTURE_REVISION.exception();
             }
-            long at = revision == 0 ? current : revision;
-            long hash = scan(at, compactRevision);
+            long hashedRevision = revision == 0 ? current : revision;
+            long hash = hashEntries(hashedRevision, compactRevision);
             if (hash != REPLACED && store.compactRevision() == compactRevision) {
-                return new HashResult(hash, compactRevision, at, current);
+                return new HashResult(hash, compactRevision, hashedRevision, current);
             }
         }
     }
 
-    /** Returns the hash of the entries up to revision {@code at}, or {@link #REPLACED}. */
-    private long scan(long at, long compactRevision) {
-        Hashing hashing = new Hashing(at, compactRevision);
-        if (at < 0) {
+    /** Returns the hash of the entries up to {@code hashedRevision}, or {@link #REPLACED}. */
+    private long hashEntries(long hashedRevision, long compactRevision) {
+        HashScan hashScan = new HashScan(hashedRevision, compactRevision);
+        if (hashedRevision < 0) {
             // No entry is that old.
-            return hashing.crc.value();
+            return hashScan.crc.value();
         }
         PublishedState published = store.published();
         Epochs epochs = published.backend().epochs();
@@ -97,19 +99,19 @@ final class KvHasher {
                     if (!KeyValueStore.isSame(pinned.backend(), published.backend())) {
                         return REPLACED;
                     }
-                    more = hashing.addNextEntries(cursor, pinned);
+                    more = hashScan.addNextEntries(cursor, pinned);
                 } finally {
                     epochs.unpin(ticket);
                 }
                 Paced.betweenSteps(); // may pause, so that other threads get the core
             }
         }
-        return hashing.crc.value();
+        return hashScan.crc.value();
     }
 
-    /** One scan of the key bucket, for a hash at {@code at}. */
-    private static final class Hashing {
-        private final long at;
+    /** One scan of the key bucket. */
+    private static final class HashScan {
+        private final long hashedRevision;
         private final long compactRevision;
         private final Crc32c crc = new Crc32c();
         private final KeyValueView pair = new KeyValueView();
@@ -117,13 +119,13 @@ final class KvHasher {
         private final ByteView value = new ByteView();
 
         /**
-         * Has the revision whose state decides which compacted entries count. Created at the first
-         * such entry, because that needs the index.
+         * Caches the index lookups of {@link #countsInHash}, which are all made at one revision.
+         * Created on first use, because choosing that revision needs the index.
          */
-        private @Nullable NewestRevisions newest;
+        private @Nullable NewestRevisions lookupCache;
 
-        Hashing(long at, long compactRevision) {
-            this.at = at;
+        HashScan(long hashedRevision, long compactRevision) {
+            this.hashedRevision = hashedRevision;
             this.compactRevision = compactRevision;
             crc.update("key".getBytes(US_ASCII)); // the bucket's name, as in etcd
         }
@@ -135,11 +137,12 @@ final class KvHasher {
                 cursor.key(key);
                 cursor.value(value);
                 RevisionKey.check(key.segment(), key.offset(), key.length());
-                long main = RevisionKey.main(key.segment(), key.offset());
-                if (main > at) {
+                long mainRevision = RevisionKey.main(key.segment(), key.offset());
+                if (mainRevision > hashedRevision) {
                     return false;
                 }
-                if (main > compactRevision || isKept(index, pinned.root(), main)) {
+                if (mainRevision > compactRevision
+                        || countsInHash(index, pinned.root(), mainRevision)) {
                     crc.update(key.segment(), key.offset(), key.length());
                     crc.update(value.segment(), value.offset(), value.length());
                 }
@@ -151,27 +154,29 @@ final class KvHasher {
         }
 
         /** Whether the current entry, at or below the compaction revision, counts. */
-        private boolean isKept(IndexReader index, int root, long main) {
+        private boolean countsInHash(IndexReader index, int root, long mainRevision) {
             // Some etcd releases delete these tombstones, others keep them.
-            if (main == compactRevision
+            if (mainRevision == compactRevision
                     && RevisionKey.isTombstone(key.segment(), key.offset(), key.length())) {
                 return false;
             }
-            NewestRevisions kept = newest;
-            if (kept == null) {
-                // Normally, an entry counts if it is its key's state at the hashed revision. If no
-                // key exists then, etcd hashes all entries that it has not deleted yet. Members
-                // delete at different times and compare their hashes, so in that case we count what
-                // the last compaction keeps. This choice may visit all keys, so we make it once per
-                // scan.
-                kept =
+            NewestRevisions cache = lookupCache;
+            if (cache == null) {
+                // Normally, an entry counts if it is its key's state at the hashed revision. But if
+                // the store has no keys at that revision, etcd hashes all entries that its
+                // compaction has not deleted yet. That would differ between members, so we count
+                // what the last compaction keeps instead. Finding out which case applies may visit
+                // all keys, so we do it once per scan.
+                cache =
                         new NewestRevisions(
-                                KeyIndex.keepsAnything(index, root, at) ? at : compactRevision);
-                newest = kept;
+                                KeyIndex.compactionKeepsAnyPut(index, root, hashedRevision)
+                                        ? hashedRevision
+                                        : compactRevision);
+                lookupCache = cache;
             }
             int sub = RevisionKey.sub(key.segment(), key.offset());
             pair.wrap(value.segment(), value.offset(), value.length());
-            return index.keeps(root, pair.key(), main, sub, kept);
+            return index.isKeptByCompaction(root, pair.key(), mainRevision, sub, cache);
         }
     }
 }

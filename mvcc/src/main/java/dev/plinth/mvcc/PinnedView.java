@@ -17,8 +17,8 @@ final class PinnedView implements ReadView {
     private final KeyValueStore store;
     private final Epochs epochs;
 
-    /** The handle for unpinning the epoch; {@link #CLOSED} after that. */
-    private final AtomicInteger ticket;
+    /** The handle for unpinning the epoch; {@link #CLOSED} once the view is closed. */
+    private final AtomicInteger pinTicket;
 
     private final RangeReader reader;
 
@@ -31,14 +31,14 @@ final class PinnedView implements ReadView {
     PinnedView(
             KeyValueStore store,
             Epochs epochs,
-            int ticket,
+            int pinTicket,
             RangeReader reader,
             int root,
             long revision,
             long compactRevision) {
         this.store = store;
         this.epochs = epochs;
-        this.ticket = new AtomicInteger(ticket);
+        this.pinTicket = new AtomicInteger(pinTicket);
         this.reader = reader;
         this.root = root;
         this.revision = revision;
@@ -69,7 +69,8 @@ final class PinnedView implements ReadView {
     public @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax) {
         requireOpen();
         try {
-            return reader.rangeWithin(query, copiedBytesMax, root, revision, compactRevision);
+            return reader.rangeWithinCopyLimit(
+                    query, copiedBytesMax, root, revision, compactRevision);
         } catch (IllegalStateException e) {
             throw notOpenIfStoreClosed(e);
         }
@@ -85,7 +86,7 @@ final class PinnedView implements ReadView {
     public RangeResult pieceWithin(RangeQuery query, long copiedBytesMax) {
         requireOpen();
         try {
-            return reader.piece(query, copiedBytesMax, root, revision, compactRevision);
+            return reader.rangePart(query, copiedBytesMax, root, revision, compactRevision);
         } catch (IllegalStateException e) {
             throw notOpenIfStoreClosed(e);
         }
@@ -98,13 +99,13 @@ final class PinnedView implements ReadView {
     }
 
     /**
-     * Whether the value of {@code key} at revision {@code at} comes from the put with revision
+     * Whether the value of {@code key} at {@code atRevision} comes from the put with revision
      * {@code main} and sub-revision {@code sub}.
      */
-    boolean isValueAt(byte[] key, long at, long main, int sub) {
+    boolean isLivePutAt(byte[] key, long atRevision, long main, int sub) {
         requireOpen();
         try {
-            return reader.isValueAt(root, key, at, main, sub);
+            return reader.isLivePutAt(root, key, atRevision, main, sub);
         } catch (IllegalStateException e) {
             throw notOpenIfStoreClosed(e);
         }
@@ -119,16 +120,16 @@ final class PinnedView implements ReadView {
     }
 
     private void requireOpen() {
-        if (ticket.get() == CLOSED) {
+        if (pinTicket.get() == CLOSED) {
             throw new IllegalStateException("the view is closed");
         }
     }
 
     @Override
     public void close() {
-        int held = ticket.getAndSet(CLOSED);
-        if (held != CLOSED) {
-            epochs.unpin(held);
+        int openTicket = pinTicket.getAndSet(CLOSED);
+        if (openTicket != CLOSED) {
+            epochs.unpin(openTicket);
         }
     }
 }

@@ -29,8 +29,8 @@ public record RangeQuery(
         RevisionFilter filter) {
 
     /**
-     * A query that must sort collects at least this many entries beyond its limit before it sorts
-     * and drops the surplus.
+     * A sorting query with a limit repeatedly sorts its entries and drops those beyond the limit.
+     * It collects at least this many surplus entries before each sort.
      */
     private static final int SURPLUS_ENTRIES_MIN = 256;
 
@@ -116,25 +116,27 @@ public record RangeQuery(
     public long heldKeysMax() {
         if (countOnly || end == null) {
             return countOnly ? 0 : 1;
-        } else if (wanted() == 0) {
+        } else if (entriesToCollect() == 0) {
             return Long.MAX_VALUE;
         }
         // A query that cannot stop early also holds a surplus, which it drops after each sort.
-        return stopsEarly() ? wanted() : (long) wanted() + Math.max(wanted(), SURPLUS_ENTRIES_MIN);
+        return stopsEarly()
+                ? entriesToCollect()
+                : (long) entriesToCollect() + Math.max(entriesToCollect(), SURPLUS_ENTRIES_MIN);
     }
 
     /**
      * How many entries to collect: one more than the limit, which shows whether the limit cuts any
      * off. 0 if there is no limit.
      */
-    int wanted() {
+    int entriesToCollect() {
         return limit > 0 && limit < Integer.MAX_VALUE ? (int) limit + 1 : 0;
     }
 
     /**
-     * Whether the scan can stop once it has {@link #wanted} keys that pass the filter. As in etcd,
-     * that includes an unfiltered query with a sort target but no order, whose limit applies before
-     * the sort.
+     * Whether the scan can stop once it has {@link #entriesToCollect} keys that pass the filter. It
+     * can if the result is in ascending key order. It also can for an unfiltered query with a sort
+     * target but no order, because etcd applies the limit of such a query before it sorts.
      */
     boolean stopsEarly() {
         return isDefaultOrder() && (target == SortTarget.KEY || filter.isNone());

@@ -30,74 +30,104 @@ final class RangeReader {
     /**
      * Runs a query.
      *
-     * @param root the root node of the index as of {@code current}, the newest revision
-     * @param compacted the compaction revision
+     * @param root the root node of the index as of {@code currentRevision}
      * @throws MvccException compacted or future revision
      */
-    RangeResult range(RangeQuery query, int root, long current, long compacted) {
-        return read(query, Long.MAX_VALUE, root, current, compacted, /* countsAllKeys= */ true);
+    RangeResult range(RangeQuery query, int root, long currentRevision, long compactRevision) {
+        return read(
+                query,
+                Long.MAX_VALUE,
+                root,
+                currentRevision,
+                compactRevision,
+                /* countsAllKeys= */ true);
     }
 
     /**
-     * Runs a query. Returns null if it would have to hold more than {@code copiedBytesMax} of
-     * keys-only pairs, which are copies on the heap.
+     * Runs a query. The pairs of a keys-only query are copied to the heap. Returns null if these
+     * copies would exceed {@code copiedBytesMax}.
      */
-    @Nullable RangeResult rangeWithin(
-            RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
+    @Nullable RangeResult rangeWithinCopyLimit(
+            RangeQuery query,
+            long copiedBytesMax,
+            int root,
+            long currentRevision,
+            long compactRevision) {
         RangeResult result =
-                read(query, copiedBytesMax, root, current, compacted, /* countsAllKeys= */ true);
-        return result.isCutShort() ? null : result;
+                read(
+                        query,
+                        copiedBytesMax,
+                        root,
+                        currentRevision,
+                        compactRevision,
+                        /* countsAllKeys= */ true);
+        return result.hasHitCopyLimit() ? null : result;
     }
 
     /**
      * Reads a part of a longer list. Unlike {@link #range}, it does not count the keys after the
      * point where the scan stops.
      */
-    RangeResult piece(
-            RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
-        return read(query, copiedBytesMax, root, current, compacted, /* countsAllKeys= */ false);
+    RangeResult rangePart(
+            RangeQuery query,
+            long copiedBytesMax,
+            int root,
+            long currentRevision,
+            long compactRevision) {
+        return read(
+                query,
+                copiedBytesMax,
+                root,
+                currentRevision,
+                compactRevision,
+                /* countsAllKeys= */ false);
     }
 
-    LiveKeys liveKeys(int root, long current) {
-        return new PresentKeys(index, values, root, current);
+    LiveKeys liveKeys(int root, long currentRevision) {
+        return new IndexedLiveKeys(index, values, root, currentRevision);
     }
 
     /**
-     * Whether the value of {@code key} at revision {@code at} comes from the put with revision
+     * Whether the value of {@code key} at {@code atRevision} comes from the put with revision
      * {@code main} and sub-revision {@code sub}.
      */
-    boolean isValueAt(int root, byte[] key, long at, long main, int sub) {
+    boolean isLivePutAt(int root, byte[] key, long atRevision, long main, int sub) {
         KeyState found = new KeyState();
-        return index.find(root, key, at, found) && found.mod == main && found.sub == sub;
+        return index.find(root, key, atRevision, found)
+                && found.modRevision == main
+                && found.subRevision == sub;
     }
 
     private RangeResult read(
             RangeQuery query,
             long copiedBytesMax,
             int root,
-            long current,
-            long compacted,
+            long currentRevision,
+            long compactRevision,
             boolean countsAllKeys) {
-        if (query.revision() > current) {
+        if (query.revision() > currentRevision) {
             throw MvccException.Reason.FUTURE_REVISION.exception();
         }
-        long at = query.revision() <= 0 ? current : query.revision();
-        if (at < compacted) {
+        long atRevision = query.revision() <= 0 ? currentRevision : query.revision();
+        if (atRevision < compactRevision) {
             throw MvccException.Reason.COMPACTED.exception();
         }
-        RangeResult result = new RangeResult(current);
+        RangeResult result = new RangeResult(currentRevision);
         if (query.countOnly()) {
-            result.setCount(count(query, root, at, current));
+            result.setCount(count(query, root, atRevision, currentRevision));
             return result;
         }
-        Collector found = new Collector(query, copiedBytesMax, result);
-        index.scan(root, query.key(), query.end(), at, found);
-        if (result.isCutShort()) {
+        Collector collector = new Collector(query, copiedBytesMax, result);
+        index.scan(root, query.key(), query.end(), atRevision, collector);
+        if (result.hasHitCopyLimit()) {
             result.setCount(result.size());
-        } else if (found.seesAllKeys) {
-            result.setCount(found.seen);
+        } else if (collector.visitsAllKeys) {
+            result.setCount(collector.visitedKeys);
         } else {
-            result.setCount(countsAllKeys ? count(query, root, at, current) : result.size());
+            result.setCount(
+                    countsAllKeys
+                            ? count(query, root, atRevision, currentRevision)
+                            : result.size());
         }
         if (query.target() != SortTarget.KEY) {
             result.sort(query.target(), query.order() == SortOrder.DESCEND);
@@ -105,19 +135,19 @@ final class RangeReader {
             result.reverse();
         }
         result.truncate(query.limit());
-        if (found.source == Source.PAIR_LATER) {
+        if (collector.source == Source.PAIR_LATER) {
             result.locate(values);
         }
-        if (query.keys() != KeysOnly.NO && found.source != Source.INDEX) {
+        if (query.keys() != KeysOnly.NO && collector.source != Source.INDEX) {
             result.clearValues(copiedBytesMax);
         }
         return result;
     }
 
-    private long count(RangeQuery query, int root, long at, long current) {
-        return at == current
+    private long count(RangeQuery query, int root, long atRevision, long currentRevision) {
+        return atRevision == currentRevision
                 ? index.countNewest(root, query.key(), query.end())
-                : index.countAt(root, query.key(), query.end(), at);
+                : index.countAt(root, query.key(), query.end(), atRevision);
     }
 
     /** Where the bytes of an entry come from. */
@@ -126,10 +156,7 @@ final class RangeReader {
         INDEX,
         /** The stored pair, which is looked up during the scan. */
         PAIR_NOW,
-        /**
-         * The stored pair, which is looked up once it is known that the limit does not cut the
-         * entry off.
-         */
+        /** The stored pair, which is looked up only after the limit has been applied. */
         PAIR_LATER;
 
         static Source of(RangeQuery query) {
@@ -148,50 +175,52 @@ final class RangeReader {
         private final Source source;
 
         /** One more than the limit; 0 if there is no limit. */
-        private final int wanted;
+        private final int entriesToCollect;
 
         private final boolean stopsEarly;
 
         /** When the result has this many entries, those beyond the limit are dropped. */
-        private final long heldMax;
+        private final long heldEntriesMax;
 
         private final long copiedBytesMax;
         private long copiedBytes;
 
         /** Number of keys visited, including those that the filter rejects. */
-        private long seen;
+        private long visitedKeys;
 
         /** Becomes false when the limit ends the scan early. */
-        private boolean seesAllKeys = true;
+        private boolean visitsAllKeys = true;
 
         Collector(RangeQuery query, long copiedBytesMax, RangeResult result) {
             this.query = query;
             this.copiedBytesMax = copiedBytesMax;
             this.result = result;
             this.source = Source.of(query);
-            this.wanted = query.wanted();
+            this.entriesToCollect = query.entriesToCollect();
             this.stopsEarly = query.stopsEarly();
-            this.heldMax = query.heldKeysMax();
+            this.heldEntriesMax = query.heldKeysMax();
         }
 
         /** Handles the next key of the scan. Returns whether to continue. */
         @Override
         public boolean visit(IndexReader reader, KeyState state) {
-            seen++;
-            if (!query.filter().accepts(state.create, state.mod)) {
+            visitedKeys++;
+            if (!query.filter().accepts(state.createRevision, state.modRevision)) {
                 return true;
             }
             if (copiedBytes > copiedBytesMax) {
-                result.markCutShort(); // the copies would take too much memory
+                result.markCopyLimitHit(); // the copies would take too much memory
                 return false;
             }
             add(reader, state);
-            if (wanted > 0 && stopsEarly) {
-                seesAllKeys = result.size() < wanted;
-            } else if (wanted > 0 && result.size() > wanted && result.size() >= heldMax) {
+            if (entriesToCollect > 0 && stopsEarly) {
+                visitsAllKeys = result.size() < entriesToCollect;
+            } else if (entriesToCollect > 0
+                    && result.size() > entriesToCollect
+                    && result.size() >= heldEntriesMax) {
                 dropSurplus();
             }
-            return seesAllKeys;
+            return visitsAllKeys;
         }
 
         private void add(IndexReader reader, KeyState state) {
@@ -199,12 +228,15 @@ final class RangeReader {
                 case INDEX -> {
                     byte[] pair =
                             KeyValueEncoder.keyOnly(
-                                    reader.currentKey(), state.create, state.mod, state.version);
+                                    reader.currentKey(),
+                                    state.createRevision,
+                                    state.modRevision,
+                                    state.version);
                     result.add(state, MemorySegment.ofArray(pair), 0, pair.length);
                     copiedBytes += pair.length;
                 }
                 case PAIR_NOW -> {
-                    values.locate(state.mod, state.sub, result.usedPages());
+                    values.locate(state.modRevision, state.subRevision, result.usedPages());
                     result.add(state, values.memory, values.offset, values.length);
                 }
                 case PAIR_LATER -> result.addUnlocated(state);
@@ -218,10 +250,10 @@ final class RangeReader {
         private void dropSurplus() {
             if (query.target() == SortTarget.KEY) {
                 // The order is descending, because an ascending scan would have stopped early.
-                result.keepLast(wanted);
+                result.keepLast(entriesToCollect);
             } else {
                 result.sort(query.target(), query.order() == SortOrder.DESCEND);
-                result.truncate(wanted);
+                result.truncate(entriesToCollect);
             }
             copiedBytes = 0;
             for (int i = 0; source == Source.INDEX && i < result.size(); i++) {

@@ -18,7 +18,8 @@ import java.util.Comparator;
  * response. The copies from {@link #key} and {@link #value} remain valid. Before you pass on or act
  * on any of these bytes, call {@link #recheck}, which throws if they came from a damaged page.
  *
- * <p>Not thread-safe; owned by the caller. Needs 40 bytes per entry, in arrays that grow by half.
+ * <p>Not thread-safe; owned by the caller. Each entry has a slot in each of six arrays, 40 bytes in
+ * total. The arrays grow by half.
  */
 public final class RangeResult {
     private static final int INITIAL_ENTRIES = 4;
@@ -31,17 +32,17 @@ public final class RangeResult {
     private MemorySegment[] memories = new MemorySegment[INITIAL_ENTRIES];
     private long[] offsets = new long[INITIAL_ENTRIES];
     private int[] lengths = new int[INITIAL_ENTRIES];
-    private long[] creates = new long[INITIAL_ENTRIES];
-    private long[] mods = new long[INITIAL_ENTRIES];
+    private long[] createRevisions = new long[INITIAL_ENTRIES];
+    private long[] modRevisions = new long[INITIAL_ENTRIES];
     private long[] versions = new long[INITIAL_ENTRIES];
     private int size;
 
     /** The entry that {@link #parser} currently shows; -1 for none. */
-    private int parsed = -1;
+    private int parsedEntry = -1;
 
     private long count;
     private boolean more;
-    private boolean isCutShort;
+    private boolean hasHitCopyLimit;
 
     RangeResult(long revision) {
         this.revision = revision;
@@ -100,11 +101,11 @@ public final class RangeResult {
     }
 
     public long createRevision(int i) {
-        return creates[i];
+        return createRevisions[i];
     }
 
     public long modRevision(int i) {
-        return mods[i];
+        return modRevisions[i];
     }
 
     public long version(int i) {
@@ -127,9 +128,9 @@ public final class RangeResult {
     }
 
     private KeyValueView parse(int i) {
-        if (parsed != i) {
+        if (parsedEntry != i) {
             parser.wrap(memories[i], offsets[i], lengths[i]);
-            parsed = i;
+            parsedEntry = i;
         }
         return parser;
     }
@@ -150,15 +151,15 @@ public final class RangeResult {
             memories = Arrays.copyOf(memories, capacity);
             offsets = Arrays.copyOf(offsets, capacity);
             lengths = Arrays.copyOf(lengths, capacity);
-            creates = Arrays.copyOf(creates, capacity);
-            mods = Arrays.copyOf(mods, capacity);
+            createRevisions = Arrays.copyOf(createRevisions, capacity);
+            modRevisions = Arrays.copyOf(modRevisions, capacity);
             versions = Arrays.copyOf(versions, capacity);
         }
         memories[size] = memory;
         offsets[size] = offset;
         lengths[size] = length;
-        creates[size] = state.create;
-        mods[size] = state.mod;
+        createRevisions[size] = state.createRevision;
+        modRevisions[size] = state.modRevision;
         versions[size] = state.version;
         size++;
     }
@@ -168,13 +169,14 @@ public final class RangeResult {
      * {@link #lengths} holds its sub-revision.
      */
     void addUnlocated(KeyState state) {
-        add(state, MemorySegment.NULL, 0, state.sub);
+        add(state, MemorySegment.NULL, 0, state.subRevision);
     }
 
     /** Finds the pairs of all entries, which {@link #addUnlocated} must have added. */
     void locate(ValueLocator values) {
         for (int i = 0; i < size; i++) {
-            values.locate(mods[i], lengths[i], usedPages);
+            // At this point, lengths[i] still holds the sub-revision.
+            values.locate(modRevisions[i], lengths[i], usedPages);
             memories[i] = values.memory;
             offsets[i] = values.offset;
             lengths[i] = values.length;
@@ -190,13 +192,13 @@ public final class RangeResult {
     }
 
     /** Notes that entries are missing, because their copies would take too much memory. */
-    void markCutShort() {
-        isCutShort = true;
+    void markCopyLimitHit() {
+        hasHitCopyLimit = true;
         more = true;
     }
 
-    boolean isCutShort() {
-        return isCutShort;
+    boolean hasHitCopyLimit() {
+        return hasHitCopyLimit;
     }
 
     void keepLast(int entries) {
@@ -213,15 +215,16 @@ public final class RangeResult {
     }
 
     /**
-     * Sorts the entries stably. The target must not be the key, because they arrive in key order.
+     * Sorts the entries stably. The target must not be {@code KEY}, because the entries already
+     * arrive in key order.
      */
     void sort(RangeQuery.SortTarget target, boolean descending) {
         Integer[] order = new Integer[size];
         Arrays.setAll(order, i -> i);
         Comparator<Integer> ascending =
                 switch (target) {
-                    case CREATE -> Comparator.comparingLong(i -> creates[i]);
-                    case MOD -> Comparator.comparingLong(i -> mods[i]);
+                    case CREATE -> Comparator.comparingLong(i -> createRevisions[i]);
+                    case MOD -> Comparator.comparingLong(i -> modRevisions[i]);
                     case VERSION -> Comparator.comparingLong(i -> versions[i]);
                     case VALUE -> byValue();
                     case KEY -> throw new IllegalArgumentException("sorting by key");
@@ -283,10 +286,10 @@ public final class RangeResult {
         lengths[a] = lengths[b];
         lengths[b] = length;
         swap(offsets, a, b);
-        swap(creates, a, b);
-        swap(mods, a, b);
+        swap(createRevisions, a, b);
+        swap(modRevisions, a, b);
         swap(versions, a, b);
-        parsed = -1;
+        parsedEntry = -1;
     }
 
     private static void swap(long[] numbers, int a, int b) {
@@ -297,14 +300,14 @@ public final class RangeResult {
 
     /**
      * Replaces each pair by a copy without its value. Once the copies exceed {@code
-     * copiedBytesMax}, it drops the remaining entries and marks the result as cut short.
+     * copiedBytesMax}, it drops the remaining entries and calls {@link #markCopyLimitHit}.
      */
     void clearValues(long copiedBytesMax) {
         long copiedBytes = 0;
         for (int i = 0; i < size; i++) {
             if (copiedBytes > copiedBytesMax) {
                 size = i;
-                markCutShort();
+                markCopyLimitHit();
                 break;
             }
             KeyValueView pair = parse(i);
@@ -313,14 +316,26 @@ public final class RangeResult {
             byte[] bytes =
                     new byte
                             [KeyValueEncoder.size(
-                                    key, creates[i], mods[i], versions[i], new byte[0], lease)];
+                                    key,
+                                    createRevisions[i],
+                                    modRevisions[i],
+                                    versions[i],
+                                    new byte[0],
+                                    lease)];
             KeyValueEncoder.write(
-                    bytes, /* at= */ 0, key, creates[i], mods[i], versions[i], new byte[0], lease);
+                    bytes,
+                    /* at= */ 0,
+                    key,
+                    createRevisions[i],
+                    modRevisions[i],
+                    versions[i],
+                    new byte[0],
+                    lease);
             memories[i] = MemorySegment.ofArray(bytes);
             offsets[i] = 0;
             lengths[i] = bytes.length;
             copiedBytes += bytes.length;
         }
-        parsed = -1;
+        parsedEntry = -1;
     }
 }

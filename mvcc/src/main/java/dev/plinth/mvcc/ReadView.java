@@ -43,7 +43,7 @@ public sealed interface ReadView extends AutoCloseable permits PinnedView, Write
      *
      * @param copiedBytesMax the limit for the total encoded size of these copies. The last copy may
      *     cross it
-     * @return null if the query would have to hold more copies at a time
+     * @return null if the query would have to hold more copies at a time than that limit allows
      */
     @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax);
 

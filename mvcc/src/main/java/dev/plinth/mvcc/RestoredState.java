@@ -23,17 +23,18 @@ import java.util.TreeMap;
 /**
  * The state of a {@link KeyValueStore} as read from its database, at a start or after a leader's
  * snapshot. A single pass over the key bucket builds the key index. If an earlier run has saved the
- * index in a file, the pass only <em>replays</em> the revisions since that save.
+ * index in a file, the pass only <em>replays</em> the revisions since that save. Afterwards, {@link
+ * #from} attaches the keys to their leases.
  *
  * @param published the state that readers will see
- * @param saved manages the file with the saved index, and writes later saves
+ * @param savedIndex manages the file with the saved index, and writes later saves
  * @param compactRevision revision of the last accepted compaction; -1 if there was none. History
  *     below it may be incomplete, whether or not the compaction finished
  * @param finishedCompactRevision revision of the last finished compaction; -1 if there was none
  */
 record RestoredState(
         PublishedState published,
-        SavedIndex saved,
+        SavedIndex savedIndex,
         long compactRevision,
         long finishedCompactRevision) {
     /**
@@ -43,7 +44,7 @@ record RestoredState(
     private static final int REVISIONS_PER_PUBLICATION = 1000;
 
     /** Receives the records of the key bucket, in order of revision. */
-    private interface Revisions {
+    private interface RecordConsumer {
         void add(KeyValueView pair, long main, int sub, boolean tombstone);
     }
 
@@ -51,38 +52,38 @@ record RestoredState(
      * Reads the state from the backend, and attaches the keys to their leases in {@code lessor}.
      */
     static RestoredState from(Backend backend, Lessor lessor, StoreOptions options) {
-        long finished = readCompactRevision(backend, MetaKeys.finishedCompactRevision());
-        long accepted =
+        long finishedCompaction = readCompactRevision(backend, MetaKeys.finishedCompactRevision());
+        long acceptedCompaction =
                 Math.max(
-                        finished,
+                        finishedCompaction,
                         readCompactRevision(backend, MetaKeys.scheduledCompactRevision()));
-        // Loading, replaying and building fill this with the lease ID of each live key that has
-        // one.
+        // Maps each live key that has a lease to its lease ID. The calls of load, replay and build
+        // below fill it.
         Map<byte[], Long> leases = new TreeMap<>(Arrays::compareUnsigned);
-        SavedIndex saved = new SavedIndex(backend);
-        KeyIndex loadedIndex = saved.load(leases);
+        SavedIndex savedIndex = new SavedIndex(backend);
+        KeyIndex loadedIndex = savedIndex.load(leases);
         KeyIndex index = loadedIndex != null ? loadedIndex : new KeyIndex(backend.epochs());
-        long last;
+        long lastRevision;
         try {
-            last =
+            lastRevision =
                     loadedIndex != null
-                            ? replay(backend, index, saved.revision(), leases)
+                            ? replay(backend, index, savedIndex.revision(), leases)
                             : build(backend, index, options, leases);
         } catch (RuntimeException e) {
             index.close();
-            saved.close();
+            savedIndex.close();
             throw e;
         }
         leases.forEach((key, lease) -> lessor.attachRestored(lease, key));
         // If the newest revisions were tombstones, a compaction may have deleted them before a
         // crash. The compaction's revision then makes sure that the store's revision does not go
         // backwards. An empty store has revision 1.
-        long current = Math.max(Math.max(1, last), accepted);
+        long current = Math.max(Math.max(1, lastRevision), acceptedCompaction);
         return new RestoredState(
                 new PublishedState(backend, index, publish(backend, index), current),
-                saved,
-                accepted,
-                finished);
+                savedIndex,
+                acceptedCompaction,
+                finishedCompaction);
     }
 
     /**
@@ -92,7 +93,7 @@ record RestoredState(
     private static int publish(Backend backend, KeyIndex index) {
         int root = index.publish();
         // Begin a new epoch of readers, so that the index can reuse the nodes that it has replaced.
-        index.published(backend.epochs().advance());
+        index.retireReplacedNodes(backend.epochs().advance());
         return root;
     }
 
@@ -103,7 +104,7 @@ record RestoredState(
                 IndexLoader loader =
                         new IndexLoader(
                                 index, options.restoreBytesMax(), options.sharedRestoreBytes())) {
-            Revisions collector =
+            RecordConsumer collector =
                     (pair, main, sub, tombstone) ->
                             loader.add(
                                     pair.segment(),
@@ -127,7 +128,7 @@ record RestoredState(
     private static long replay(
             Backend backend, KeyIndex index, long savedRevision, Map<byte[], Long> leases) {
         long[] count = {0};
-        Revisions replayer =
+        RecordConsumer replayer =
                 (pair, main, sub, tombstone) -> {
                     // Publish before the first record too, so that the next save can tell changed
                     // nodes from loaded ones.
@@ -150,15 +151,15 @@ record RestoredState(
     }
 
     /**
-     * Passes the entries after revision {@code after} to {@code receiver}, or all entries if that
-     * is 0. Updates {@code leases}, which maps each live key with a lease to its lease ID. Returns
-     * the last revision read, or {@code after} if there was none.
+     * Passes the entries after revision {@code after} to {@code receiver}; 0 passes all entries.
+     * Updates {@code leases}, which maps each live key with a lease to its lease ID. Returns the
+     * last revision read, or {@code after} if there was none.
      */
     private static long readRevisions(
             Backend backend,
             ReadTransaction read,
             long after,
-            Revisions receiver,
+            RecordConsumer receiver,
             Map<byte[], Long> leases) {
         Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
         // The scan is not closed, so that its last pages stay cached: clients will need the newest
@@ -182,9 +183,9 @@ record RestoredState(
             int sub = RevisionKey.sub(key.segment(), key.offset());
             boolean tombstone = RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
             pair.wrap(value.segment(), value.offset(), value.length());
-            // When a backup is restored with an increased revision (--bump-revision), an empty
-            // record marks that revision. It counts as a pair with an empty key, which no client
-            // can use. etcd keeps it and includes it in hashes.
+            // Only an empty record may lack a key. A restore with --bump-revision writes one to
+            // mark the new revision. It counts as a pair with an empty key, which no client can
+            // use. etcd keeps it and includes it in hashes.
             if (pair.keyLength() == 0 && value.length() != 0) {
                 throw new StoreCorruptedException(
                         String.format(
@@ -194,8 +195,8 @@ record RestoredState(
                                 sub));
             }
             receiver.add(pair, last, sub, tombstone);
-            // Add to the work that the next start would repeat, which decides when the index is
-            // saved.
+            // The next start would have to read this record again. Count it, because the index is
+            // saved once there are enough such records.
             backend.indexSupport().count(/* revisions= */ 1, value.length());
             if (tombstone || pair.lease() == 0) {
                 if (!leases.isEmpty()) { // avoids copying the key

@@ -27,27 +27,29 @@ import org.jspecify.annotations.Nullable;
  * different ages. Three rules make them fit the database:
  *
  * <ul>
- *   <li>A start replays all revisions since the save began, and skips those that a piece has.
- *   <li>The database gets the save's mark after all revisions that any piece has.
- *   <li>A compaction changes the index only between two saves, and deletes revisions from the
- *       database only after the second of them. So a start finds all revisions that it must replay.
+ *   <li>A start replays all revisions since the save began, and skips those that a piece already
+ *       contains.
+ *   <li>The mark is written to the database only after every revision that the pieces contain.
+ *   <li>A compaction never changes the index during a save, and deletes revisions from the database
+ *       only after the compacted index has been saved. So a start finds all revisions that it must
+ *       replay.
  * </ul>
  */
 final class SavedIndex implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.mvcc");
-    private static final byte[] LOWEST = {};
+    private static final byte[] LOWEST_KEY = {};
 
     /**
-     * Sizes here are given in <em>units</em> of {@link IndexSupport#unitBytes}, the bytes between
-     * two checkpoints. With the usual unit of 64 MiB, a piece has 128 KiB.
+     * A <em>unit</em> is the number of bytes written between two checkpoints ({@link
+     * IndexSupport#unitBytes}). With the usual unit of 64 MiB, a piece has 128 KiB.
      */
     private static final int PIECES_PER_UNIT = 512;
 
     /**
-     * A save is due before a start would have to replay more than this many units, or than the size
-     * of the saved index if that is larger.
+     * A save is due at the latest when a start would have to replay this many units. If the saved
+     * index is larger than that, its size is the limit.
      */
-    private static final int UNITS_MAX = 4;
+    private static final int REPLAY_UNITS_MAX = 4;
 
     private final Backend backend;
     private final IndexSupport support;
@@ -55,18 +57,18 @@ final class SavedIndex implements AutoCloseable {
     private final int pieceBytes;
 
     /** The pieces of the last complete save. */
-    private SavedPieces saved = SavedPieces.NONE;
+    private SavedPieces lastSave = SavedPieces.NONE;
 
     /**
-     * The value of {@link IndexSupport#replayCost} when the last save began. That counter grows
-     * with each revision, by the work of replaying it, in bytes.
+     * The value of {@link IndexSupport#replayCost} when the last save began. That counter adds up
+     * the cost of replaying each revision, measured in bytes.
      */
-    private long savedCost;
+    private long replayCostAtLastSave;
 
     /** Whether a save is due, however little there is to replay. */
-    private boolean isOutdated;
+    private boolean isSaveRequested;
 
-    private @Nullable Save running;
+    private @Nullable Save runningSave;
 
     SavedIndex(Backend backend) {
         this.backend = backend;
@@ -101,7 +103,7 @@ final class SavedIndex implements AutoCloseable {
                 }
             }
             loader.finish();
-            saved = found;
+            lastSave = found;
             return index;
         } catch (IOException | RuntimeException e) {
             LOG.log(
@@ -119,20 +121,20 @@ final class SavedIndex implements AutoCloseable {
 
     /** The revision up to which every piece is complete. A start replays the later ones. */
     long revision() {
-        return saved.revision();
+        return lastSave.revision();
     }
 
     /** Makes a save due, however little has changed. */
     void saveSoon() {
-        isOutdated = support.isAvailable();
+        isSaveRequested = support.isAvailable();
     }
 
     /**
      * Makes a save due if a saved index exists. Call this when a compaction has gone through the
      * index.
      */
-    void compacted() {
-        isOutdated = support.mark() != SideFile.NO_MARK;
+    void onIndexCompacted() {
+        isSaveRequested = support.mark() != SideFile.NO_MARK;
     }
 
     /**
@@ -140,24 +142,26 @@ final class SavedIndex implements AutoCloseable {
      */
     boolean hasWork() {
         long unit = support.unitBytes();
-        long savedBytes = saved.bytes();
-        // Twice the saved size, kept between one and UNITS_MAX units, but never below the saved
-        // size.
-        long dueCost = Math.max(savedBytes, Math.clamp(2 * savedBytes, unit, UNITS_MAX * unit));
-        return running != null
-                || isOutdated
-                || (support.isAvailable() && support.replayCost() - savedCost >= dueCost);
+        long savedBytes = lastSave.bytes();
+        // The threshold is twice the saved index's size, clamped to between one and
+        // REPLAY_UNITS_MAX units. But it is never below the saved index's size.
+        long replayCostThreshold =
+                Math.max(savedBytes, Math.clamp(2 * savedBytes, unit, REPLAY_UNITS_MAX * unit));
+        return runningSave != null
+                || isSaveRequested
+                || (support.isAvailable()
+                        && support.replayCost() - replayCostAtLastSave >= replayCostThreshold);
     }
 
     /**
-     * Whether a last save would make the next start noticeably shorter. The thresholds are a
-     * fraction of those in {@link #hasWork}.
+     * Whether saving before the member stops would make the next start noticeably shorter. The
+     * thresholds are a fraction of those in {@link #hasWork}.
      */
     boolean isWorthSavingAtStop() {
         return hasWork()
                 || (support.isAvailable()
-                        && support.replayCost() - savedCost
-                                >= Math.max(support.unitBytes() / 16, saved.bytes() / 8));
+                        && support.replayCost() - replayCostAtLastSave
+                                >= Math.max(support.unitBytes() / 16, lastSave.bytes() / 8));
     }
 
     /**
@@ -169,14 +173,14 @@ final class SavedIndex implements AutoCloseable {
         // The outer try also catches a failure of giveUp.
         try {
             try {
-                if (running == null) {
-                    savedCost = support.replayCost();
-                    isOutdated = false;
-                    running = new Save(store.currentRevision());
+                if (runningSave == null) {
+                    replayCostAtLastSave = support.replayCost();
+                    isSaveRequested = false;
+                    runningSave = new Save(store.currentRevision());
                 }
-                running.step(store);
+                runningSave.step(store);
             } catch (IOException e) {
-                if (!SideFile.isOutOfSpace(e) && !(e instanceof TooLongException)) {
+                if (!SideFile.isOutOfSpace(e) && !(e instanceof RecordTooLongException)) {
                     throw e;
                 }
                 giveUp(e);
@@ -184,7 +188,7 @@ final class SavedIndex implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException("cannot save the index: " + e.getMessage(), e);
         }
-        return running == null;
+        return runningSave == null;
     }
 
     /** Ends the save, deletes the files, and records in the database that it has no saved index. */
@@ -193,15 +197,15 @@ final class SavedIndex implements AutoCloseable {
                 System.Logger.Level.WARNING,
                 "cannot save the index; a start will read all keys: error={0}",
                 cause.getMessage());
-        running = null;
-        saved = SavedPieces.NONE;
+        runningSave = null;
+        lastSave = SavedPieces.NONE;
         file.close();
         file.removeUnused();
         support.setMark(SideFile.NO_MARK);
     }
 
-    private static final class TooLongException extends IOException {
-        TooLongException() {
+    private static final class RecordTooLongException extends IOException {
+        RecordTooLongException() {
             super("some keys have too many revisions; compact the history");
         }
     }
@@ -209,7 +213,7 @@ final class SavedIndex implements AutoCloseable {
     /** Appends a record to the file and returns its position. Skips an empty one, and returns 0. */
     private long append(byte[] record, int length) throws IOException {
         if (length > SideFile.RECORD_BYTES_MAX) {
-            throw new TooLongException();
+            throw new RecordTooLongException();
         }
         return length == 0 ? 0 : file.append(record, length);
     }
@@ -222,30 +226,30 @@ final class SavedIndex implements AutoCloseable {
          * The pieces of the last save, which stay if unchanged; empty if this save starts a new
          * file.
          */
-        private final List<SavedPieces.Piece> old;
+        private final List<SavedPieces.Piece> oldPieces;
 
-        private final List<SavedPieces.Piece> done = new ArrayList<>();
+        private final List<SavedPieces.Piece> newPieces = new ArrayList<>();
 
         /** Where to continue; null at the end. */
-        private byte @Nullable [] next = LOWEST;
+        private byte @Nullable [] nextKey = LOWEST_KEY;
 
-        /** Position in {@link #old} of the piece that contains {@link #next}. */
-        private int at;
+        /** Position in {@link #oldPieces} of the piece that contains {@link #nextKey}. */
+        private int oldPieceIndex;
 
         Save(long revision) throws IOException {
             this.revision = revision;
             // Start a new file once outdated pieces take about half of the present one.
             boolean isAppending =
-                    saved.hasAllRanges()
-                            && file.sizeBytes() < 2 * saved.bytes() + support.unitBytes() / 8;
-            old = isAppending ? saved.pieces() : List.of();
+                    lastSave.hasAllRanges()
+                            && file.sizeBytes() < 2 * lastSave.bytes() + support.unitBytes() / 8;
+            oldPieces = isAppending ? lastSave.pieces() : List.of();
             if (!isAppending) {
                 file.startOver();
             }
         }
 
         void step(KeyValueStore store) throws IOException {
-            byte[] low = next;
+            byte[] low = nextKey;
             if (low == null) {
                 finish();
                 return;
@@ -258,66 +262,76 @@ final class SavedIndex implements AutoCloseable {
                 PublishedState pinned = store.published();
                 writer = pinned.index().newPieceWriter(pinned.root());
                 stamp = writer.stamp();
-                if (isUnchanged(at, writer) && Arrays.equals(low, old.get(at).low())) {
-                    done.add(old.get(at));
-                    next = lowOf(++at);
+                if (isUnchanged(oldPieceIndex, writer)
+                        && Arrays.equals(low, oldPieces.get(oldPieceIndex).lowestKey())) {
+                    newPieces.add(oldPieces.get(oldPieceIndex));
+                    nextKey = lowestKeyOf(++oldPieceIndex);
                     return;
                 }
                 // If the next piece has changed too, write both together. Otherwise, each piece
                 // that grows would leave a tiny piece behind.
-                byte[] high = lowOf(isUnchanged(at + 1, writer) ? at + 1 : at + 2);
+                byte[] high =
+                        lowestKeyOf(
+                                isUnchanged(oldPieceIndex + 1, writer)
+                                        ? oldPieceIndex + 1
+                                        : oldPieceIndex + 2);
                 Lessor lessor = store.lessor();
-                byte[] rest =
+                byte[] firstUnwrittenKey =
                         writer.write(
                                 low,
                                 high,
                                 pieceBytes,
                                 SideFile.RECORD_BYTES_MAX,
                                 lessor.hasKeys() ? lessor::leaseOf : null);
-                next = rest == null ? high : rest;
+                nextKey = firstUnwrittenKey == null ? high : firstUnwrittenKey;
             } finally {
                 backend.epochs().unpin(ticket);
             }
             long position = append(writer.array(), writer.length());
             // A lowest key that is too long is not recorded. The next save then writes all pieces
             // anew.
-            done.add(
+            newPieces.add(
                     new SavedPieces.Piece(
-                            low.length > SavedPieces.KEY_BYTES_MAX ? LOWEST : low,
+                            low.length > SavedPieces.KEY_BYTES_MAX ? LOWEST_KEY : low,
                             position,
                             writer.length(),
-                            writer.keys(),
+                            writer.keyCount(),
                             stamp));
-            while (next != null
-                    && at + 1 < old.size()
-                    && Arrays.compareUnsigned(old.get(at + 1).low(), next) <= 0) {
-                at++;
+            // Advance to the old piece that contains nextKey.
+            while (nextKey != null
+                    && oldPieceIndex + 1 < oldPieces.size()
+                    && Arrays.compareUnsigned(oldPieces.get(oldPieceIndex + 1).lowestKey(), nextKey)
+                            <= 0) {
+                oldPieceIndex++;
             }
         }
 
         private boolean isUnchanged(int i, PieceWriter writer) {
-            return i < old.size()
+            return i < oldPieces.size()
                     && writer.isUnchanged(
-                            old.get(i).low(), lowOf(i + 1), old.get(i).stamp(), old.get(i).keys());
+                            oldPieces.get(i).lowestKey(),
+                            lowestKeyOf(i + 1),
+                            oldPieces.get(i).stamp(),
+                            oldPieces.get(i).keyCount());
         }
 
         /** The lowest key of old piece {@code i}; null, for no bound, after the last piece. */
-        private byte @Nullable [] lowOf(int i) {
-            return i < old.size() ? old.get(i).low() : null;
+        private byte @Nullable [] lowestKeyOf(int i) {
+            return i < oldPieces.size() ? oldPieces.get(i).lowestKey() : null;
         }
 
         private void finish() throws IOException {
-            saved = new SavedPieces(revision, done);
-            byte[] list = saved.encode();
+            lastSave = new SavedPieces(revision, newPieces);
+            byte[] list = lastSave.encode();
             append(list, list.length);
             support.setMark(file.seal()); // seal syncs the file and returns its mark
-            if (old.isEmpty()) {
+            if (oldPieces.isEmpty()) {
                 // This save has started a new file. The previous file can only be deleted after a
                 // checkpoint, because the durable database refers to it until then.
                 backend.forceCommit();
                 file.removeUnused();
             }
-            running = null;
+            runningSave = null;
         }
     }
 

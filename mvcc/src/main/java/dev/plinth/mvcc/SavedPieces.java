@@ -23,23 +23,25 @@ record SavedPieces(long revision, List<Piece> pieces, long bytes) {
     static final SavedPieces NONE = new SavedPieces(0, List.of());
 
     /**
-     * A piece's lowest key is only recorded up to this length, because the list stays on the heap.
+     * A piece's lowest key is left out if it is longer than this, because the list stays on the
+     * heap.
      */
     static final int KEY_BYTES_MAX = 512;
 
-    private static final int FIXED_BYTES = Long.BYTES + 3 * Integer.BYTES;
+    private static final int PIECE_HEADER_BYTES = Long.BYTES + 3 * Integer.BYTES;
 
     /**
      * A range of keys, which ends where the next one begins.
      *
-     * @param low its lowest key; empty for the first piece, and if it is too long
+     * @param lowestKey empty for the first piece, and if the key is longer than {@link
+     *     #KEY_BYTES_MAX}
      * @param position where its record begins in the file
      * @param bytes size of its record; 0 if it has no keys, and so no record
-     * @param keys the number of its keys
+     * @param keyCount the number of its keys
      * @param stamp the version number of the in-memory index when the piece was written or loaded.
      *     Index nodes that have changed since have a higher one. It is not stored in the file
      */
-    record Piece(byte[] low, long position, int bytes, int keys, long stamp) {}
+    record Piece(byte[] lowestKey, long position, int bytes, int keyCount, long stamp) {}
 
     SavedPieces(long revision, List<Piece> pieces) {
         this(revision, pieces, pieces.stream().mapToLong(Piece::bytes).sum());
@@ -50,18 +52,22 @@ record SavedPieces(long revision, List<Piece> pieces, long bytes) {
      * changed.
      */
     boolean hasAllRanges() {
-        return !pieces.isEmpty() && pieces.stream().skip(1).allMatch(piece -> piece.low.length > 0);
+        return !pieces.isEmpty()
+                && pieces.stream().skip(1).allMatch(piece -> piece.lowestKey.length > 0);
     }
 
     byte[] encode() {
-        int size = pieces.stream().mapToInt(piece -> FIXED_BYTES + piece.low.length).sum();
+        int size =
+                pieces.stream()
+                        .mapToInt(piece -> PIECE_HEADER_BYTES + piece.lowestKey.length)
+                        .sum();
         ByteBuffer out =
                 ByteBuffer.allocate(Long.BYTES + size)
                         .order(ByteOrder.LITTLE_ENDIAN)
                         .putLong(revision);
         for (Piece piece : pieces) {
-            out.putLong(piece.position).putInt(piece.bytes).putInt(piece.keys);
-            out.putInt(piece.low.length).put(piece.low);
+            out.putLong(piece.position).putInt(piece.bytes).putInt(piece.keyCount);
+            out.putInt(piece.lowestKey.length).put(piece.lowestKey);
         }
         return out.array();
     }

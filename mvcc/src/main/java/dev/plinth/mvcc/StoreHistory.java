@@ -56,29 +56,29 @@ final class StoreHistory implements History {
         // The pin keeps the memory and pages that we read from being reused.
         int ticket = backend.epochs().pin();
         try {
-            PublishedState seen = store.published();
+            PublishedState state = store.published();
             RevisionSegment[] segments = backend.revisions().segments();
             Generation generation = backend.generation();
             long compacted = store.compactRevision();
             // Return nothing if the start is compacted, or if a leader's snapshot has just replaced
             // the backend. In the second case, the caller will ask again.
-            if (from < compacted || !KeyValueStore.isSame(seen.backend(), backend)) {
+            if (from < compacted || !KeyValueStore.isSame(state.backend(), backend)) {
                 return new Slice(List.of(), from - 1, compacted);
             }
             Collector collector =
                     new Collector(
-                            seen.revision(),
+                            state.revision(),
                             wanted,
                             eventsMax,
                             bytesMax,
                             scannedMax,
                             revisionBytesMax);
-            long upTo = collector.read(from, segments, generation);
-            collector.used.recheck(); // throws if a page that we have read is damaged
-            if (collector.isTooLarge() && upTo < from) {
+            long lastReadRevision = collector.read(from, segments, generation);
+            collector.usedPages.recheck(); // throws if a page that we have read is damaged
+            if (collector.isRevisionTooLarge() && lastReadRevision < from) {
                 return null;
             }
-            return new Slice(collector.events, upTo, compacted);
+            return new Slice(collector.events, lastReadRevision, compacted);
         } finally {
             backend.epochs().unpin(ticket);
         }
@@ -93,17 +93,17 @@ final class StoreHistory implements History {
         Backend backend = store.published().backend();
         int ticket = backend.epochs().pin();
         try {
-            PublishedState seen = store.published();
+            PublishedState state = store.published();
             RevisionSegment[] segments = backend.revisions().segments();
             Generation generation = backend.generation();
             if (revision < store.compactRevision()
-                    || !KeyValueStore.isSame(seen.backend(), backend)) {
+                    || !KeyValueStore.isSame(state.backend(), backend)) {
                 return 0;
             }
             // Limits of 1 stop the collector after the first revision.
             Collector collector =
                     new Collector(
-                            seen.revision(),
+                            state.revision(),
                             wanted,
                             /* eventsMax= */ 1,
                             /* bytesMax= */ 1,
@@ -111,8 +111,8 @@ final class StoreHistory implements History {
                             /* revisionBytesMax= */ bytesMax);
             collector.keepsEvents = false;
             var _ = collector.read(revision, segments, generation);
-            collector.used.recheck();
-            return collector.revisionBytes;
+            collector.usedPages.recheck();
+            return collector.revisionHeapBytes;
         } finally {
             backend.epochs().unpin(ticket);
         }
@@ -122,36 +122,36 @@ final class StoreHistory implements History {
     private static final class Collector {
         private final List<WatchEvent> events = new ArrayList<>();
         private final KeyValueView pair = new KeyValueView();
-        private final UsedPages used = new UsedPages();
+        private final UsedPages usedPages = new UsedPages();
 
         /** The store's revision, at which reading ends. */
-        private final long current;
+        private final long currentRevision;
 
-        private final Filter wanted;
+        private final Filter filter;
         private final int eventsMax;
         private final long bytesMax;
         private final int scannedMax;
         private final long revisionBytesMax;
         private boolean keepsEvents = true;
-        private long bytes;
-        private int scanned;
+        private long totalEncodedBytes;
+        private int scannedChanges;
 
         /** The revision of the change that was read last. */
-        private long lastMain = -1;
+        private long lastRevision = -1;
 
-        /** How much heap the events of revision {@link #lastMain} take. */
-        private long revisionBytes;
+        /** How much heap the events of {@link #lastRevision} take. */
+        private long revisionHeapBytes;
 
         Collector(
-                long current,
-                Filter wanted,
+                long currentRevision,
+                Filter filter,
                 int eventsMax,
                 long bytesMax,
                 int scannedMax,
                 long revisionBytesMax) {
             this.revisionBytesMax = revisionBytesMax;
-            this.current = current;
-            this.wanted = wanted;
+            this.currentRevision = currentRevision;
+            this.filter = filter;
             this.eventsMax = eventsMax;
             this.bytesMax = bytesMax;
             this.scannedMax = scannedMax;
@@ -164,15 +164,15 @@ final class StoreHistory implements History {
         long read(long from, RevisionSegment[] segments, Generation generation) {
             boolean hasReadAll =
                     readPageStore(from, segments, generation) && readBuffer(from, segments);
-            if (isTooLarge()) {
-                events.removeIf(event -> event.modRevision() == lastMain);
-                return lastMain - 1;
+            if (isRevisionTooLarge()) {
+                events.removeIf(event -> event.modRevision() == lastRevision);
+                return lastRevision - 1;
             }
-            return hasReadAll ? current : lastMain;
+            return hasReadAll ? currentRevision : lastRevision;
         }
 
-        boolean isTooLarge() {
-            return revisionBytes > revisionBytesMax;
+        boolean isRevisionTooLarge() {
+            return revisionHeapBytes > revisionBytesMax;
         }
 
         /**
@@ -181,7 +181,7 @@ final class StoreHistory implements History {
          */
         private boolean readPageStore(
                 long from, RevisionSegment[] segments, Generation generation) {
-            Cursor cursor = generation.bucket(SchemaBucket.KEY).cursor(used);
+            Cursor cursor = generation.bucket(SchemaBucket.KEY).cursor(usedPages);
             ByteView key = new ByteView();
             ByteView value = new ByteView();
             byte[] start = RevisionKey.encode(from, /* sub= */ 0, /* tombstone= */ false);
@@ -191,8 +191,8 @@ final class StoreHistory implements History {
                 long main = RevisionKey.main(key.segment(), key.offset());
                 int sub = RevisionKey.sub(key.segment(), key.offset());
                 // During a flush, the same revisions may be in the buffer too. Read them there.
-                boolean buffered = segments.length > 0 && segments[0].reaches(main, sub);
-                if (main > current || buffered) {
+                boolean buffered = segments.length > 0 && segments[0].startsAtOrBefore(main, sub);
+                if (main > currentRevision || buffered) {
                     return true;
                 }
                 if (mustStopBefore(main)) {
@@ -212,9 +212,9 @@ final class StoreHistory implements History {
          */
         private boolean readBuffer(long from, RevisionSegment[] segments) {
             for (RevisionSegment segment : segments) {
-                int end = segment.entriesUpTo(current);
-                for (int entry = segment.entryFrom(from); entry < end; entry++) {
-                    long main = segment.main(entry);
+                int end = segment.entryCountUpTo(currentRevision);
+                for (int entry = segment.firstEntryFrom(from); entry < end; entry++) {
+                    long main = segment.mainRevision(entry);
                     if (mustStopBefore(main)) {
                         return false;
                     }
@@ -234,22 +234,24 @@ final class StoreHistory implements History {
          * is too large, or we have read enough and {@code main} starts a new one.
          */
         private boolean mustStopBefore(long main) {
-            if (isTooLarge()) {
+            if (isRevisionTooLarge()) {
                 return true;
             }
-            return main != lastMain
-                    && (events.size() >= eventsMax || bytes >= bytesMax || scanned >= scannedMax);
+            return main != lastRevision
+                    && (events.size() >= eventsMax
+                            || totalEncodedBytes >= bytesMax
+                            || scannedChanges >= scannedMax);
         }
 
         private void add(long main, boolean tombstone, MemorySegment memory, long at, int length) {
-            if (main != lastMain) {
-                revisionBytes = 0;
+            if (main != lastRevision) {
+                revisionHeapBytes = 0;
             }
-            lastMain = main;
-            scanned++;
+            lastRevision = main;
+            scannedChanges++;
             pair.wrap(memory, at, length);
             byte[] key = pair.key();
-            if (!wanted.wants(key, tombstone)) {
+            if (!filter.wants(key, tombstone)) {
                 return;
             }
             WatchEvent event =
@@ -259,8 +261,8 @@ final class StoreHistory implements History {
             if (keepsEvents) {
                 events.add(event);
             }
-            bytes += length;
-            revisionBytes += event.heapBytes();
+            totalEncodedBytes += length;
+            revisionHeapBytes += event.heapBytes();
         }
     }
 }

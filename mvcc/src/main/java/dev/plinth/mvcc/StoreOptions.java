@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param restoreBytesMax how much native memory the store may use to sort keys when it builds its
  *     index at a start. Sorting also uses about half as much heap. A start is fastest if all
  *     revisions fit; each takes 33 bytes plus its key
- * @param sharedRestoreBytes limits the sorting memory of all stores of a process together. A store
- *     needs one permit for each byte beyond its first 1 MiB. Null for no such limit
+ * @param sharedRestoreBytes a common limit on the sorting memory of all stores in the process. A
+ *     store needs one permit for each byte beyond its first 1 MiB. Null for no such limit
  */
 public record StoreOptions(
         int compactionBatchLimit,

@@ -44,9 +44,10 @@ final class StoreUsage {
      *
      * @param levels how to group keys into prefixes
      * @param limit how many prefixes to name at most
-     * @throws MvccException compacted, if a compaction could not wait for the scan any longer
+     * @throws MvccException with the reason "compacted", if a compaction could not wait for the
+     *     scan any longer
      */
-    static Usage of(KeyValueStore store, PrefixLevels levels, int limit) {
+    static Usage measure(KeyValueStore store, PrefixLevels levels, int limit) {
         while (true) {
             Backend backend = store.published().backend();
             HeldRevision newHold;
@@ -57,23 +58,24 @@ final class StoreUsage {
                 // Try again if a compaction has just passed the revision, or a leader's snapshot
                 // has just replaced the backend.
                 if (held != null && KeyValueStore.isSame(backend, store.published().backend())) {
-                    return of(backend, held, levels, limit);
+                    return measure(backend, held, levels, limit);
                 }
             }
         }
     }
 
-    private static Usage of(Backend backend, HeldRevision held, PrefixLevels levels, int limit) {
+    private static Usage measure(
+            Backend backend, HeldRevision held, PrefixLevels levels, int limit) {
         try (ReadTransaction read = backend.flushedRead();
                 Scan scan = new Scan()) {
             Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
             StoreUsage usage = new StoreUsage(held, scan.cursor(bucket));
-            return UsageTally.of(levels, limit, held.revision(), usage::all);
+            return UsageTally.of(levels, limit, held.revision(), usage::addAllEntries);
         }
     }
 
     /** Adds all entries of the key bucket up to the held revision to the tally. */
-    private void all(UsageTally tally) {
+    private void addAllEntries(UsageTally tally) {
         boolean more = cursor.first();
         while (more) {
             try (ReadView view = held.read()) {
@@ -89,14 +91,17 @@ final class StoreUsage {
             cursor.key(revisionKey);
             cursor.value(value);
             RevisionKey.check(revisionKey.segment(), revisionKey.offset(), revisionKey.length());
-            long main = RevisionKey.main(revisionKey.segment(), revisionKey.offset());
-            if (main > held.revision()) {
+            long mainRevision = RevisionKey.main(revisionKey.segment(), revisionKey.offset());
+            if (mainRevision > held.revision()) {
                 return false;
             }
             byte[] key = pair.wrap(value.segment(), value.offset(), value.length()).key();
             if (tally.wants(key)) {
-                int sub = RevisionKey.sub(revisionKey.segment(), revisionKey.offset());
-                tally.add(key, pair.valueLength(), view.isValueAt(key, held.revision(), main, sub));
+                int subRevision = RevisionKey.sub(revisionKey.segment(), revisionKey.offset());
+                tally.add(
+                        key,
+                        pair.valueLength(),
+                        view.isLivePutAt(key, held.revision(), mainRevision, subRevision));
             }
             if (!cursor.next()) {
                 return false;

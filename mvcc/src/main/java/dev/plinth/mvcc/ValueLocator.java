@@ -32,8 +32,9 @@ final class ValueLocator {
     int length;
 
     /**
-     * The caller must load the segments before the generation, so that a flush in between hides no
-     * pair. It must also keep an epoch pinned, so that their memory is not reused.
+     * The caller must load the segments before the generation. In the other order, a flush between
+     * the two loads could leave a pair in neither of them. The caller must also keep an epoch
+     * pinned, so that their memory is not reused.
      */
     ValueLocator(RevisionSegment[] segments, Generation generation) {
         this.segments = segments;
@@ -44,16 +45,16 @@ final class ValueLocator {
      * Sets {@link #memory}, {@link #offset} and {@link #length} to the pair of the put with
      * revision {@code main} and sub-revision {@code sub}.
      *
-     * @param used gets the leaf page with the pair, so that the caller can check it for damage
+     * @param usedPages gets the leaf page with the pair, so that the caller can check it for damage
      *     after reading. The branch pages need no check: a revision has only one pair, so a wrong
      *     path cannot find another one
      * @throws StoreCorruptedException if the index contains the revision but the database does not
      */
-    void locate(long main, int sub, UsedPages used) {
+    void locate(long main, int sub, UsedPages usedPages) {
         for (int i = segments.length - 1; i >= 0; i--) {
             RevisionSegment segment = segments[i];
             // The newest segment that begins at or before the revision contains it.
-            if (segment.reaches(main, sub)) {
+            if (segment.startsAtOrBefore(main, sub)) {
                 int entry = segment.entry(main, sub);
                 memory = segment.memory(entry);
                 offset = segment.offset(entry);
@@ -63,11 +64,11 @@ final class ValueLocator {
         }
         RevisionKey.write(searchKey, main, sub);
         Bucket pairs = generation.bucket(SchemaBucket.KEY);
-        if (!pairs.get(searchKey, view, used)) {
+        if (!pairs.get(searchKey, view, usedPages)) {
             // Search again, and check every page on the path. If a damaged page hides the pair,
             // that throws an error which names the page.
-            var _ = pairs.cursor(used).seek(searchKey);
-            used.recheck();
+            var _ = pairs.cursor(usedPages).seek(searchKey);
+            usedPages.recheck();
             throw new StoreCorruptedException(
                     String.format(
                             Locale.ROOT,

@@ -42,7 +42,7 @@ public final class WriteView implements ReadView {
     private final NamespaceQuotas quotas;
 
     /** Receives the result of each lookup or change in the index. */
-    private final KeyState state = new KeyState();
+    private final KeyState keyState = new KeyState();
 
     private final Changes changes = new Changes();
 
@@ -53,12 +53,13 @@ public final class WriteView implements ReadView {
     private long compactRevision;
 
     /** The sub-revision of the next change, which is also the number of changes so far. */
-    private int sub;
+    private int nextSubRevision;
 
     /**
-     * The handle of the pin that keeps the memory which this transaction reads from being reused.
+     * Identifies this transaction's epoch pin. While it is pinned, the memory that the transaction
+     * reads is not reused.
      */
-    private int ticket;
+    private int pinTicket;
 
     private boolean open;
 
@@ -73,22 +74,22 @@ public final class WriteView implements ReadView {
     }
 
     /** Switches to another backend and index. */
-    void use(PublishedState published) {
+    void switchTo(PublishedState published) {
         backend = published.backend();
         index = published.index();
         indexReader = index.newReader();
     }
 
-    void begin(long currentRevision, long compacted) {
+    void begin(long currentRevision, long currentCompactRevision) {
         if (open) {
             throw new IllegalStateException("the previous write transaction has not ended");
         }
         backend.beginMaintenance(); // takes the apply lock, which keeps flushes out
-        ticket = backend.epochs().pin();
+        pinTicket = backend.epochs().pin();
         open = true;
         beginRevision = currentRevision;
-        compactRevision = compacted;
-        sub = 0;
+        compactRevision = currentCompactRevision;
+        nextSubRevision = 0;
     }
 
     /** The current revision before this transaction. */
@@ -117,10 +118,11 @@ public final class WriteView implements ReadView {
 
     @Override
     public @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax) {
-        return reader().rangeWithin(
+        return reader().rangeWithinCopyLimit(
                         query, copiedBytesMax, index.root(), revision(), compactRevision);
     }
 
+    /** Reads one part of a list that is sent in several responses. */
     @Override
     public RangeResult piece(RangeQuery query) {
         return pieceWithin(query, Long.MAX_VALUE);
@@ -128,7 +130,7 @@ public final class WriteView implements ReadView {
 
     @Override
     public RangeResult pieceWithin(RangeQuery query, long copiedBytesMax) {
-        return reader().piece(query, copiedBytesMax, index.root(), revision(), compactRevision);
+        return reader().rangePart(query, copiedBytesMax, index.root(), revision(), compactRevision);
     }
 
     @Override
@@ -157,9 +159,9 @@ public final class WriteView implements ReadView {
     /** Like {@link #put(byte[], byte[], long)}, for a value that is not a separate byte array. */
     public long put(byte[] key, ValueBytes value, long lease) {
         int length = value.length();
-        int gap = beginPut(key, length, /* room= */ length, lease);
+        int valueOffset = beginPut(key, length, /* reservedBytes= */ length, lease);
         if (length > 0) {
-            value.copyTo(backend.revisions().lastData(), gap);
+            value.copyTo(backend.revisions().lastData(), valueOffset);
         }
         return endPut(key, lease);
     }
@@ -173,61 +175,69 @@ public final class WriteView implements ReadView {
         Objects.checkFromIndexSize(offset, length, array.length);
         RevisionBuffer buffer = backend.revisions();
         if (RevisionBuffer.isWorthSharing(array, length)) {
-            buffer.share(beginPut(key, length, /* room= */ 0, lease), array, offset, length);
+            buffer.setSharedValue(
+                    beginPut(key, length, /* reservedBytes= */ 0, lease), array, offset, length);
         } else {
-            int gap = beginPut(key, length, /* room= */ length, lease);
-            System.arraycopy(array, offset, buffer.lastData(), gap, length);
+            int valueOffset = beginPut(key, length, /* reservedBytes= */ length, lease);
+            System.arraycopy(array, offset, buffer.lastData(), valueOffset, length);
         }
         return endPut(key, lease);
     }
 
     /**
      * Adds a put to the index, and writes its pair to the write buffer, except for the value.
-     * Returns the <em>gap</em>: the offset in the buffer's last array at which the value belongs.
+     * Returns the offset in the buffer's last array at which the value belongs.
      *
-     * @param room how many bytes to leave free at the gap: the value's length, or 0 if the value
-     *     stays in the caller's array
+     * @param reservedBytes how many bytes to leave free at that offset: the value's length, or 0 if
+     *     the value stays in the caller's array
      */
-    private int beginPut(byte[] key, int valueLength, int room, long lease) {
+    private int beginPut(byte[] key, int valueLength, int reservedBytes, long lease) {
         requireOpen();
         long main = beginRevision + 1;
         updateQuotaUsage(key, (long) key.length + valueLength);
-        index.put(key, main, sub, state);
-        int size = KeyValueEncoder.size(key, state.create, main, state.version, valueLength, lease);
+        index.put(key, main, nextSubRevision, keyState);
+        int size =
+                KeyValueEncoder.size(
+                        key, keyState.createRevision, main, keyState.version, valueLength, lease);
         RevisionBuffer buffer = backend.revisions();
-        byte[] target = buffer.append(main, sub, /* tombstone= */ false, size - valueLength + room);
-        int gap =
+        byte[] target =
+                buffer.append(
+                        main,
+                        nextSubRevision,
+                        /* tombstone= */ false,
+                        size - valueLength + reservedBytes);
+        int valueOffset =
                 KeyValueEncoder.writeBeforeValue(
                         target,
                         buffer.lastOffset(),
                         key,
-                        state.create,
+                        keyState.createRevision,
                         main,
-                        state.version,
+                        keyState.version,
                         valueLength);
-        KeyValueEncoder.writeAfterValue(target, gap + room, lease);
-        return gap;
+        KeyValueEncoder.writeAfterValue(target, valueOffset + reservedBytes, lease);
+        return valueOffset;
     }
 
     private long endPut(byte[] key, long lease) {
-        recordChange(key, /* tombstone= */ false, state.create);
-        moveLease(key, /* existed= */ state.version > 1, lease);
+        recordChange(key, /* tombstone= */ false, keyState.createRevision);
+        moveLease(key, /* existed= */ keyState.version > 1, lease);
         return beginRevision + 1;
     }
 
     /** The revision of a key's last change; 0 if it does not exist. Reads only the index. */
     public long modRevision(byte[] key) {
-        return find(key) ? state.mod : 0;
+        return find(key) ? keyState.modRevision : 0;
     }
 
     /** The revision that has created a key; 0 if it does not exist. Reads only the index. */
     public long createRevision(byte[] key) {
-        return find(key) ? state.create : 0;
+        return find(key) ? keyState.createRevision : 0;
     }
 
     private boolean find(byte[] key) {
         requireOpen();
-        return indexReader.find(index.root(), key, revision(), state);
+        return indexReader.find(index.root(), key, revision(), keyState);
     }
 
     /**
@@ -280,13 +290,13 @@ public final class WriteView implements ReadView {
     private boolean delete(byte[] key) {
         long main = beginRevision + 1;
         updateQuotaUsage(key, LiveKeys.ABSENT);
-        if (!index.tombstone(key, main, sub, state)) {
+        if (!index.addTombstone(key, main, nextSubRevision, keyState)) {
             return false;
         }
         // A tombstone is a pair with only a key: its revisions, version and lease are 0.
         int size = KeyValueEncoder.size(key, 0, 0, 0, Bytes.EMPTY, 0);
         RevisionBuffer buffer = backend.revisions();
-        byte[] target = buffer.append(main, sub, /* tombstone= */ true, size);
+        byte[] target = buffer.append(main, nextSubRevision, /* tombstone= */ true, size);
         KeyValueEncoder.write(target, buffer.lastOffset(), key, 0, 0, 0, Bytes.EMPTY, 0);
         recordChange(key, /* tombstone= */ true, /* create= */ 0);
         moveLease(key, /* existed= */ true, /* lease= */ 0);
@@ -294,8 +304,9 @@ public final class WriteView implements ReadView {
     }
 
     /**
-     * Tells the prefix quotas the new size of a key and its value, or notes that the key defines a
-     * quota. Call this before the change, because it reads the old size.
+     * If a prefix quota covers the key, reports the new size of the key and its value. If the key
+     * itself defines a quota, notes that the definition changes. Call this before the change,
+     * because it reads the old size.
      */
     private void updateQuotaUsage(byte[] key, long size) {
         if (quotas.concerns(key)) {
@@ -318,7 +329,7 @@ public final class WriteView implements ReadView {
             changes.add(key, tombstone, create, buffer.lastSegment(), buffer.lastEntry());
         }
         backend.revisionAppended();
-        sub++;
+        nextSubRevision++;
     }
 
     private void moveLease(byte[] key, boolean existed, long lease) {
@@ -338,7 +349,7 @@ public final class WriteView implements ReadView {
 
     /** Whether anything has changed, so that {@link #end} will create a revision. */
     public boolean changed() {
-        return sub > 0;
+        return nextSubRevision > 0;
     }
 
     /** Ends the transaction: publishes the changes and notifies watchers. */
@@ -349,7 +360,7 @@ public final class WriteView implements ReadView {
             quotas.settle(liveKeys());
         }
         open = false;
-        backend.epochs().unpin(ticket);
+        backend.epochs().unpin(pinTicket);
         try {
             if (changed()) {
                 store.publish(beginRevision + 1, changes);
@@ -367,9 +378,10 @@ public final class WriteView implements ReadView {
 
     /**
      * Does nothing after {@link #end}. Otherwise, ends the transaction if it has no changes. If it
-     * has some, they are never published, and the backend stops writing. If the database was opened
-     * with the deprecated options of release 0.1.0, this always ends the transaction, as it did
-     * then.
+     * has some, they are never published, and the backend stops writing.
+     *
+     * <p>For a caller that has opened the database with the deprecated options of release 0.1.0
+     * ({@link Backend#hasOldCaller}), this always ends the transaction, as that release did.
      */
     @Override
     @SuppressWarnings("deprecation")
@@ -382,7 +394,7 @@ public final class WriteView implements ReadView {
             return;
         }
         open = false;
-        backend.epochs().unpin(ticket);
+        backend.epochs().unpin(pinTicket);
         changes.clear();
         backend.abandonMaintenance();
     }

@@ -148,11 +148,11 @@ class HeldRevisionTest {
             assertThat(read(lost)).isEqualTo("3");
             assertThat(read(common)).isEqualTo("5");
             assertThat(member().store().hold(OLD)).isNull();
-            assertThat(member().backend().epochs().isPinned()).isTrue();
+            assertThat(member().backend().epochs().hasPins()).isTrue();
 
             lost.close();
             member().store().awaitReplaced();
-            assertThat(member().backend().epochs().isPinned()).isFalse();
+            assertThat(member().backend().epochs().hasPins()).isFalse();
             assertThat(read(common)).isEqualTo("5");
             common.close();
             member().close();

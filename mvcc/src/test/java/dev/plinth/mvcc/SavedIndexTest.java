@@ -73,9 +73,9 @@ class SavedIndexTest {
                                             + " "
                                             + List.of(
                                                     at,
-                                                    state.mod,
-                                                    state.sub,
-                                                    state.create,
+                                                    state.modRevision,
+                                                    state.subRevision,
+                                                    state.createRevision,
                                                     state.version)));
         }
         lines.add("count " + reader.countNewest(now.root(), key(500), key(1500)));

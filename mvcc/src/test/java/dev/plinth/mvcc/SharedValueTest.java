@@ -76,7 +76,7 @@ final class SharedValueTest {
         try (TestMember member = new TestMember(dir.resolve("db"))) {
             putShared(member, KEY, new byte[5000], 0, 4096, 0);
             var _ = member.backend().flush();
-            assertThat(member.backend().revisions().lastSegment().bytes()).isZero();
+            assertThat(member.backend().revisions().lastSegment().pairBytes()).isZero();
         }
     }
 

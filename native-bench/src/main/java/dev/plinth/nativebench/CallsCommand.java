@@ -56,7 +56,7 @@ final class CallsCommand {
                 .flags(DiskReportFormat.FLAG, Flag.count("seconds", 5, "Approximate duration"))
                 .arguments(ArgumentCount.exactly(0))
                 .does(
-                        IoAction.reporting(
+                        IoAction.withErrorReporting(
                                 "plinth disk calls",
                                 EXIT_IO_ERROR,
                                 console,

@@ -35,7 +35,10 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** {@code plinth disk bench}: measures durable writes. */
+/**
+ * {@code plinth disk bench}: measures durable writes, grades the disk, and prints a report. The
+ * grade determines the exit code.
+ */
 final class DiskBenchCommand {
     private static final int EXIT_IO_ERROR = 6;
     private static final int MEBI = 1 << 20;
@@ -106,7 +109,7 @@ final class DiskBenchCommand {
                         Flag.text("html", "", "Also write a report with charts to this file"))
                 .arguments(new ArgumentCount(0, 1))
                 .does(
-                        IoAction.reporting(
+                        IoAction.withErrorReporting(
                                 "plinth disk bench",
                                 EXIT_IO_ERROR,
                                 console,
@@ -160,9 +163,9 @@ final class DiskBenchCommand {
                                 ? ProgressBar.Style.BAR
                                 : ProgressBar.Style.LINES;
         String name = "plinth-disk-bench-" + ProcessHandle.current().pid();
-        Path work = options.directory().resolve(name);
-        Path neighbourWork = options.neighbourDirectory().resolve(name);
-        Thread cleanUpHook = new Thread(() -> remove(work, neighbourWork));
+        Path workDirectory = options.directory().resolve(name);
+        Path neighbourWorkDirectory = options.neighbourDirectory().resolve(name);
+        Thread cleanUpHook = new Thread(() -> remove(workDirectory, neighbourWorkDirectory));
         Runtime.getRuntime().addShutdownHook(cleanUpHook);
         try (ProgressBar bar = new ProgressBar(console::errorText, clock::monotonicNanos, style)) {
             Bench bench =
@@ -172,27 +175,27 @@ final class DiskBenchCommand {
                             new LinuxSystemView(disk),
                             (doneShare, what) -> bar.update(doneShare, () -> what),
                             options);
-            return bench.run(work, neighbourWork, machine());
+            return bench.run(workDirectory, neighbourWorkDirectory, describeMachine());
         } finally {
             Runtime.getRuntime().removeShutdownHook(cleanUpHook);
-            remove(work, neighbourWork);
+            remove(workDirectory, neighbourWorkDirectory);
         }
     }
 
     /**
      * Removes both work directories with their files. The shutdown hook runs this after Ctrl-C too.
      */
-    private void remove(Path work, Path neighbourWork) {
-        for (Path directory : List.of(work, neighbourWork)) {
+    private void remove(Path workDirectory, Path neighbourWorkDirectory) {
+        for (Path directory : List.of(workDirectory, neighbourWorkDirectory)) {
             try {
-                Bench.remove(disk, directory);
+                Bench.removeWorkDirectory(disk, directory);
             } catch (IOException e) {
                 console.error("plinth disk bench: left behind: " + e.getMessage());
             }
         }
     }
 
-    private static String machine() {
+    private static String describeMachine() {
         return Runtime.getRuntime().availableProcessors()
                 + " processors "
                 + System.getProperty("os.arch")

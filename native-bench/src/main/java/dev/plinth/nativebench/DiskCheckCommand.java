@@ -49,7 +49,7 @@ final class DiskCheckCommand {
                 .flags(DiskReportFormat.FLAG)
                 .arguments(new ArgumentCount(0, 1))
                 .does(
-                        IoAction.reporting(
+                        IoAction.withErrorReporting(
                                 "plinth disk check",
                                 EXIT_IO_ERROR,
                                 console,

@@ -5,7 +5,7 @@ import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.HelpCommand;
 import dev.plinth.cli.ManualCommand;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import java.util.List;
 
 /** {@code plinth disk}: checks and measures this machine's storage for a member's log. */
@@ -13,7 +13,7 @@ public final class DiskMain {
     private DiskMain() {}
 
     public static void main(String[] words) {
-        System.exit(run(Console.ofProcess(), ProcessWords.of(words)));
+        System.exit(run(Console.ofProcess(), RawProcessInput.arguments(words)));
     }
 
     static int run(Console console, List<String> words) {
@@ -35,7 +35,7 @@ public final class DiskMain {
                                 """);
         // This parent is never run. It puts "plinth" before the command's name in usage texts, and
         // passes on its settings: no abbreviated subcommands, and exit code 2 for wrong usage.
-        new Command("plinth", "").exactNames().strict().add(root);
+        new Command("plinth", "").requireFullNamesInTool().strict().add(root);
         root.add(
                 DiskCheckCommand.command(console),
                 DiskBenchCommand.command(console),

@@ -31,7 +31,9 @@ public final class Batcher {
     private static final class Batch {
         final List<Call> calls = new ArrayList<>();
 
-        /** True when the batch is full, false when the time limit has passed. */
+        /**
+         * Completes with true when the batch is full, or with false when the time limit has passed.
+         */
         final CompletableFuture<Boolean> full = new CompletableFuture<>();
     }
 
@@ -71,10 +73,10 @@ public final class Batcher {
         database.requireOutsideUpdate();
         Call call = new Call(change, new CompletableFuture<>());
         Batch batch;
-        boolean first;
+        boolean isFirstCall;
         synchronized (this) {
             Batch current = openBatch;
-            first = current == null;
+            isFirstCall = current == null;
             batch = current == null ? new Batch() : current;
             batch.calls.add(call);
             boolean isFull = batch.calls.size() >= callsMax;
@@ -83,7 +85,7 @@ public final class Batcher {
                 batch.full.complete(true);
             }
         }
-        if (first) {
+        if (isFirstCall) {
             batch.full.completeOnTimeout(false, delayNanosMax, TimeUnit.NANOSECONDS).join();
             run(closeBatch(batch));
         }
@@ -118,22 +120,22 @@ public final class Batcher {
     private void run(List<Call> calls) {
         List<Call> remaining = new ArrayList<>(calls);
         while (!remaining.isEmpty()) {
-            int[] succeeded = {0};
+            int[] successCount = {0};
             try {
                 database.update(transaction -> {
                     for (Call call : remaining) {
                         call.change.accept(transaction);
-                        succeeded[0]++;
+                        successCount[0]++;
                     }
                 });
             } catch (RuntimeException | Error e) {
-                if (succeeded[0] == remaining.size()) {
+                if (successCount[0] == remaining.size()) {
                     // No change failed, so the commit did.
                     remaining.forEach(call -> call.outcome.completeExceptionally(e));
                     return;
                 }
                 // The change after the successful ones has thrown. Retry the batch without it.
-                remaining.remove(succeeded[0]).outcome.complete(Outcome.RUN_ALONE);
+                remaining.remove(successCount[0]).outcome.complete(Outcome.RUN_ALONE);
                 continue;
             }
             remaining.forEach(call -> call.outcome.complete(Outcome.COMMITTED));

@@ -66,9 +66,9 @@ public final class Bucket {
      * The value of a key, as a slice that is valid until the transaction ends. Null if there is
      * none.
      *
-     * <p>Except in {@link Database#view}, the first slice makes the end of its transaction take
-     * many microseconds, because the JVM must stop each thread briefly to invalidate the slices. In
-     * a short transaction, prefer {@link #getBytes} or a {@link ByteView}.
+     * <p>Once a transaction has returned a slice, ending it takes many microseconds, because the
+     * JVM must stop each thread briefly to invalidate the slices. That does not apply in {@link
+     * Database#view}. In a short transaction, prefer {@link #getBytes} or a {@link ByteView}.
      */
     public @Nullable MemorySegment get(byte[] key) {
         return get(key, key.length);
@@ -117,7 +117,7 @@ public final class Bucket {
      * the caller can verify its checksum after copying the value. A commit checks its pages by
      * itself, so a write transaction adds nothing.
      *
-     * <p>The branches above the leaf are not added. Their damage can hide the key or lead to an
+     * <p>The branches above the leaf are not added. A damaged branch can hide the key or lead to an
      * older value of it. If that matters, use {@link #cursor(UsedPages)}.
      */
     public boolean get(byte[] key, ByteView view, UsedPages used) {
@@ -129,20 +129,20 @@ public final class Bucket {
      * array that the view keeps for reuse.
      */
     public boolean get(MemorySegment key, ByteView view) {
-        return get(view.scratch(key), (int) key.byteSize(), view, /* used= */ null);
+        return get(view.copyToScratch(key), (int) key.byteSize(), view, /* used= */ null);
     }
 
     private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
         transaction.requireOpen();
         if (!tree.isWritable()) {
-            LongConsumer entered = used == null ? null : used.listenerFor(this);
+            LongConsumer pageListener = used == null ? null : used.listenerFor(this);
             long element =
                     TreeSearch.find(
                             transaction.pages(),
                             tree.committedRootOffset(),
                             key,
                             keyLength,
-                            entered);
+                            pageListener);
             if (element == TreeSearch.NOT_FOUND) {
                 return false;
             }
@@ -164,7 +164,7 @@ public final class Bucket {
     /** Creates a cursor for the calling thread. It has no position yet. */
     public Cursor cursor() {
         transaction.requireOpen();
-        return new Cursor(this, /* window= */ null, /* used= */ null);
+        return new Cursor(this, /* window= */ null, /* usedPages= */ null);
     }
 
     /**
@@ -188,10 +188,10 @@ public final class Bucket {
             return known;
         }
         BucketTree child = tree.openChild(name);
-        return child == null ? null : remember(name, child);
+        return child == null ? null : cacheChild(name, child);
     }
 
-    private Bucket remember(byte[] name, BucketTree child) {
+    private Bucket cacheChild(byte[] name, BucketTree child) {
         Bucket bucket = new Bucket(transaction, child);
         children.put(name.clone(), bucket);
         return bucket;
@@ -206,7 +206,7 @@ public final class Bucket {
     /** Size and shape of the bucket as of the last commit. Reads all of its pages. */
     public BucketStats stats() {
         transaction.requireOpen();
-        return BucketMeasure.of(transaction.pages(), tree);
+        return BucketStatsCollector.of(transaction.pages(), tree);
     }
 
     /** Whether the bucket is stored inside its parent's page, as of the last commit. */
@@ -235,7 +235,7 @@ public final class Bucket {
 
     /** Inserts or replaces a value. */
     public void put(MemorySegment key, MemorySegment value) {
-        byte[] scratch = requireWritable().scratch(key);
+        byte[] scratch = requireWritable().copyToScratch(key);
         int keyLength = (int) key.byteSize();
         checkPut(keyLength, value.byteSize());
         tree.put(scratch, keyLength, value, /* isBucket= */ false);
@@ -271,7 +271,7 @@ public final class Bucket {
 
     /** Deletes a key. Does nothing if it does not exist. */
     public void delete(MemorySegment key) {
-        delete(requireWritable().scratch(key), (int) key.byteSize());
+        delete(requireWritable().copyToScratch(key), (int) key.byteSize());
     }
 
     private void delete(byte[] key, int keyLength) {
@@ -288,7 +288,7 @@ public final class Bucket {
             case VALUE -> throw new DatabaseException.IncompatibleValue();
             case MISSING -> {}
         }
-        return remember(name, tree.createChild(name));
+        return cacheChild(name, tree.createChild(name));
     }
 
     /** The nested bucket with this name. Creates it if it does not exist. */
@@ -343,8 +343,8 @@ public final class Bucket {
             case MISSING -> {}
         }
         Bucket moved = bucket(name);
-        // requireBucket has ruled out null. The error also stands for a target inside the moved
-        // bucket.
+        // "moved" is never null after requireBucket. A target inside the moved bucket gets the same
+        // error as a move to the same bucket.
         if (moved == null || target.isWithin(moved)) {
             throw new DatabaseException.SameBuckets();
         }

@@ -74,7 +74,7 @@ public final class ByteView {
         return java.util.Objects.checkFromIndexSize(index, count, length);
     }
 
-    // Not storing an unchanged reference saves the garbage collector's write barrier.
+    // Stores the segment only if it has changed, to avoid the garbage collector's write barrier.
     @SuppressWarnings({"ReferenceEquality", "MemorySegmentReferenceEquality"})
     void set(MemorySegment newSegment, long newOffset, int newLength) {
         if (segment != newSegment) {
@@ -85,7 +85,7 @@ public final class ByteView {
     }
 
     /** Copies a key to a reused array, which may be longer than the key, and returns that array. */
-    byte[] scratch(MemorySegment key) {
+    byte[] copyToScratch(MemorySegment key) {
         int size = Math.toIntExact(key.byteSize());
         if (scratch.length < size) {
             scratch = new byte[Integer.highestOneBit(size) << 1];

@@ -12,17 +12,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the committed states of a {@link Database} durable while its writer continues. A state is
- * the version of the database that one commit has created. Any thread may call this class.
+ * the version of the database that one commit has created. This class also begins reads and copies
+ * of the durable state, and truncates the file. Any thread may call it, but only the writer may
+ * call {@link #truncate}.
  *
- * <p>With {@link Durability#AT_CHECKPOINT}, a commit writes its pages to the file without a sync
- * and publishes them. A reader of the new state sees these pages through the mapping: on Linux, a
- * positioned write and a shared mapping of the same file use the same memory pages, and the write
- * returned before the volatile write that published the state. The kernel may write the pages to
- * the disk at any time. That is harmless, because nothing on the disk points to them yet.
+ * <p>With {@link Durability#AT_CHECKPOINT}, a commit writes its pages to the file without a sync,
+ * and then publishes its state with a volatile write. A reader of that state sees the pages through
+ * the mapping, because on Linux, {@code pwrite} and a shared mapping use the same memory. The
+ * kernel may write the pages to the disk at any time. That is harmless, because nothing on the disk
+ * points to them yet.
  *
  * <p>{@link #checkpoint} makes the newest published state durable. The first sync covers all pages
- * of this state, since they were written before it was published. Then the checkpoint writes the
- * state's meta page and syncs again. Meanwhile the writer continues. Two rules make this safe:
+ * of this state, since they were written before it was published. Then the checkpoint saves the
+ * page checksums if the database keeps them, writes the state's meta page, and syncs again.
+ * Meanwhile the writer continues. Two rules make this safe:
  *
  * <ul>
  *   <li><b>No one overwrites a page of the last durable state, or of the new one while its
@@ -33,8 +36,9 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>The new meta page must not overwrite the last one,</b> or a torn write would leave no
  *       valid one. The file has room for two. A meta page goes to the first place if its
  *       transaction id is even, and to the second if it is odd. In this mode, write transactions
- *       use every second id, so a checkpoint can add 1 to its state's id where it needs the other
- *       place. Other programs that open the file notice nothing unusual.
+ *       use only every second id. So if a state's id would select the occupied place, the
+ *       checkpoint writes the unused next id instead. Other programs that open the file notice
+ *       nothing unusual.
  * </ul>
  *
  * <p>After a crash at any moment, opening the file finds the last durable state or the new one by
@@ -46,7 +50,7 @@ final class Checkpoints {
     private final PageFile pageFile;
     private final ReaderRegistry readers;
     private final MemorySegment metaPage;
-    private final ReentrantLock checkpointing = new ReentrantLock();
+    private final ReentrantLock checkpointLock = new ReentrantLock();
 
     /**
      * Held while a checkpoint selects its state, and while the file is truncated. Truncation must
@@ -60,7 +64,7 @@ final class Checkpoints {
      * a failed checkpoint this remains, since its meta page may be on the disk. Guarded by {@link
      * #fileEndLock}.
      */
-    private long checkpointedPages;
+    private long pagesOfPendingCheckpoint;
 
     /**
      * The durable state, and its slot in the {@link ReaderRegistry}, which keeps the writer from
@@ -96,7 +100,7 @@ final class Checkpoints {
      * A token for the durable state, to compare by identity: each checkpoint replaces it. Null
      * while no reader slot protects a durable state.
      */
-    @Nullable Object durable() {
+    @Nullable Object durableStateToken() {
         return durable;
     }
 
@@ -117,19 +121,20 @@ final class Checkpoints {
                 readers.release(slot);
                 throw new DatabaseException.NotOpen();
             }
-            readers.set(slot, current.state.txid());
+            readers.setTxid(slot, current.state.txid());
         }
-        return database.started(current.state, slot, /* owner= */ null);
+        return database.newReadTransaction(current.state, slot, /* owner= */ null);
     }
 
     /**
      * Prepares a copy for another machine: keeps the durable state's pages from being reused, and
      * opens the files beside the database that belong to that state.
      *
-     * @param kind names the caller's {@link Database#sideFile}, which is copied with the checksums
+     * @param sideFileName names the caller's {@link Database#sideFile}, which is copied with the
+     *     checksums
      */
-    TransferCopy beginTransfer(String kind) {
-        checkpointing.lock();
+    TransferCopy beginTransfer(String sideFileName) {
+        checkpointLock.lock();
         try {
             ReadTransaction read = beginDurableRead();
             try {
@@ -140,19 +145,19 @@ final class Checkpoints {
                                 : MetaMarks.NONE;
                 // Throw after an earlier failure: a failed checkpoint may have saved the checksums
                 // of another state.
-                database.requireSound();
-                return new TransferCopy(read, new Trailer(pageFile, marks, kind));
+                database.requireNoFailure();
+                return new TransferCopy(read, new Trailer(pageFile, marks, sideFileName));
             } catch (RuntimeException | Error e) {
                 read.close();
                 throw e;
             }
         } finally {
-            checkpointing.unlock();
+            checkpointLock.unlock();
         }
     }
 
     Checkpoint checkpoint() {
-        checkpointing.lock();
+        checkpointLock.lock();
         try {
             DurableState last = durable;
             if (last == null) {
@@ -160,7 +165,7 @@ final class Checkpoints {
                 return new Checkpoint(
                         current.txid(), current.txid(), /* advanced= */ false, /* syncNanos= */ 0);
             }
-            database.requireSound();
+            database.requireNoFailure();
             return checkpointAfter(last);
         } catch (IOException e) {
             throw database.fail("checkpoint", e);
@@ -168,7 +173,7 @@ final class Checkpoints {
             database.fail(e);
             throw e;
         } finally {
-            checkpointing.unlock();
+            checkpointLock.unlock();
         }
     }
 
@@ -176,17 +181,17 @@ final class Checkpoints {
      * Runs several commits while checkpoints wait. If they throw, the database accepts no more
      * writes, so that no checkpoint makes half of the change durable.
      */
-    void holdBackDuring(Runnable steps) {
-        checkpointing.lock();
+    void runWithoutCheckpoints(Runnable steps) {
+        checkpointLock.lock();
         try {
             steps.run();
         } catch (RuntimeException | Error e) {
             // Record the failure before the lock is released, because the current state may contain
             // only a part of the change.
-            database.failSteps(e);
+            database.failCommitInSteps(e);
             throw e;
         } finally {
-            checkpointing.unlock();
+            checkpointLock.unlock();
         }
     }
 
@@ -197,62 +202,63 @@ final class Checkpoints {
     boolean writeBehind() {
         // Exclude checkpoints. The kernel reports a failed write only once, so if this call got the
         // error, a concurrent checkpoint would wrongly succeed.
-        if (!checkpointing.tryLock()) {
+        if (!checkpointLock.tryLock()) {
             return false;
         }
         try {
             if (database.isStoppedByDamage()) {
                 return false; // no checkpoint will follow
             }
-            database.requireSound();
+            database.requireNoFailure();
             return pageFile.writeBehind();
         } catch (IOException e) {
             throw database.fail("write", e);
         } finally {
-            checkpointing.unlock();
+            checkpointLock.unlock();
         }
     }
 
     private Checkpoint checkpointAfter(DurableState last) throws IOException {
-        ReadTransaction captured;
+        ReadTransaction targetRead;
         synchronized (fileEndLock) {
-            captured = database.beginRead();
-            checkpointedPages = captured.state().meta().highWaterMark();
+            targetRead = database.beginRead();
+            pagesOfPendingCheckpoint = targetRead.state().meta().highWaterMark();
         }
-        CommittedState target = captured.state();
+        CommittedState target = targetRead.state();
         if (target.txid() == last.state.txid()) {
-            captured.close();
-            forgetCheckpointedPages();
+            targetRead.close();
+            liftTruncationLimit();
             return new Checkpoint(
                     target.txid(), last.metaTxid, /* advanced= */ false, /* syncNanos= */ 0);
         }
         boolean done = false;
         try {
-            long start = database.commits().nanos();
-            pageFile.syncGently();
+            long start = database.commitWriter().nowNanos();
+            pageFile.syncInPieces();
+            // Choose an id whose meta page does not overwrite that of the last durable state.
             long metaTxid =
                     (target.txid() & 1) == (last.metaTxid & 1) ? target.txid() + 1 : target.txid();
+            // The marks are hashes that tie the checksums and the caller's side file to the new
+            // meta page.
             MetaMarks marks =
                     database.savesChecksums()
                             ? new MetaMarks(pageFile.savedSums().save(target.meta()), target.mark())
                             : MetaMarks.NONE;
-            // The marks are hashes that tie the checksums and the caller's side file to this meta
-            // page.
             metaPage.fill((byte) 0);
             pageFile.writeMeta(
                     target.meta().withTxid(metaTxid), marks, metaPage, /* durable= */ true);
-            long syncNanos = database.commits().nanos() - start;
+            long syncNanos = database.commitWriter().nowNanos() - start;
             // The reader slot that protected this state during the checkpoint now protects it as
             // the durable one.
-            readers.disown(captured.slot());
-            durable = new DurableState(target, metaTxid, captured.slot());
+            readers.clearOwnerThread(targetRead.slot());
+            durable = new DurableState(target, metaTxid, targetRead.slot());
             readers.release(last.slot);
             done = true;
-            forgetCheckpointedPages();
+            liftTruncationLimit();
             return new Checkpoint(target.txid(), metaTxid, /* advanced= */ true, syncNanos);
         } finally {
             if (!done) {
-                captured.close();
+                targetRead.close();
             }
         }
     }
@@ -261,9 +267,9 @@ final class Checkpoints {
      * Ends the limit that the checkpoint has set on truncation. Call this once its meta page is in
      * the file, where {@link PageFile#shrinkTo} can see it.
      */
-    private void forgetCheckpointedPages() {
+    private void liftTruncationLimit() {
         synchronized (fileEndLock) {
-            checkpointedPages = 0;
+            pagesOfPendingCheckpoint = 0;
         }
     }
 
@@ -271,16 +277,16 @@ final class Checkpoints {
      * Truncates the file, but keeps the pages of the state being checkpointed. Only the writer may
      * call this.
      */
-    boolean truncate(long cutBytesMax) throws IOException {
+    boolean truncate(long truncateBytesMax) throws IOException {
         synchronized (fileEndLock) {
-            long end = Math.max(database.state().meta().highWaterMark(), checkpointedPages);
-            return pageFile.shrinkTo(end, cutBytesMax);
+            long end = Math.max(database.state().meta().highWaterMark(), pagesOfPendingCheckpoint);
+            return pageFile.shrinkTo(end, truncateBytesMax);
         }
     }
 
     /** Waits for a running checkpoint. Later ones find nothing to do. */
-    void end() {
-        checkpointing.lock();
+    void close() {
+        checkpointLock.lock();
         try {
             DurableState last = durable;
             if (last != null) {
@@ -288,7 +294,7 @@ final class Checkpoints {
                 readers.release(last.slot);
             }
         } finally {
-            checkpointing.unlock();
+            checkpointLock.unlock();
         }
     }
 }

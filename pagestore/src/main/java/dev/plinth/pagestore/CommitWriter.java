@@ -29,18 +29,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Writes the commits of a {@link Database} to its file. It also owns the list of free pages and the
  * buffers, which one write transaction leaves to the next. Only for the thread that has the write
- * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #setShrinking}.
+ * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #setMustReuseFreePages}.
  */
 final class CommitWriter {
     private final Options options;
     private final PageFile pageFile;
     private final MemorySegment metaPage;
-    private final boolean savesSums;
+    private final boolean savesChecksums;
     private final ByteArena arena = new ByteArena();
     private final CommitBuffer commitBuffer;
     private final WritableMapping writableMapping;
     private final TreeCounters totals = new TreeCounters();
-    private volatile boolean isShrinking;
+    private volatile boolean mustReuseFreePages;
     private volatile @Nullable Freelist freelist;
     private volatile FreeCounts freeCounts = new FreeCounts(0, 0);
 
@@ -49,8 +49,9 @@ final class CommitWriter {
      */
     record FreeCounts(long free, long pending) {}
 
-    CommitWriter(PageFile pageFile, Options options, MemorySegment metaPage, boolean savesSums) {
-        this.savesSums = savesSums;
+    CommitWriter(
+            PageFile pageFile, Options options, MemorySegment metaPage, boolean savesChecksums) {
+        this.savesChecksums = savesChecksums;
         this.options = options;
         this.pageFile = pageFile;
         this.metaPage = metaPage;
@@ -59,15 +60,15 @@ final class CommitWriter {
     }
 
     void loadFreelist(CommittedState state) {
-        Freelist loaded = followsBbolt() ? new ArrayFreelist() : new BitmapFreelist();
+        Freelist loaded = matchesBboltLayout() ? new ArrayFreelist() : new BitmapFreelist();
         loaded.load(freePages(state));
         freelist = loaded;
         freeCounts = new FreeCounts(loaded.freeCount(), /* pending= */ 0);
     }
 
     /**
-     * Finds the free pages of the opened state. If the database saves checksums and has found none,
-     * this also computes them.
+     * Finds the free pages of the opened state. If the database keeps page checksums but no saved
+     * ones were loaded, this also computes them.
      */
     private long[] freePages(CommittedState state) {
         SavedSums saved = pageFile.savedSums();
@@ -75,10 +76,10 @@ final class CommitWriter {
             return saved.freePages(state.meta().highWaterMark());
         }
         if (options.readOnly()) {
-            return FreePages.plausible(state.meta(), state.pages());
+            return FreePages.ignoringInvalidIds(state.meta(), state.pages());
         }
         long[] free = FreePages.of(state.meta(), state.pages());
-        if (savesSums) {
+        if (savesChecksums) {
             saved.compute(state.pages(), free);
         }
         return free;
@@ -96,18 +97,19 @@ final class CommitWriter {
         if (freelist().isGrowing() && !pageFile.hasRoomToDouble(highWaterMark + pages)) {
             freelist().stopGrowing();
         }
-        MemorySegment file =
+        MemorySegment mapping =
                 writableMapping.forCommit(pages, freelist().freeCount(), highWaterMark);
-        if (file != null) {
-            commitBuffer.buildIn(file);
+        if (mapping != null) {
+            commitBuffer.buildInMapping(mapping);
         }
     }
 
     /**
-     * Writes the pages of a commit and, unless a checkpoint does that, its meta page. Returns the
-     * new state.
+     * Writes the pages of a commit, and returns the new state. It also writes the meta page, unless
+     * the durability setting leaves that to the next checkpoint.
      *
-     * @param mark identifies the caller's side file; see {@link WriteTransaction#setMark}
+     * @param mark identifies a file that the caller keeps next to the database; see {@link
+     *     WriteTransaction#setMark}
      * @param counters the transaction's counters, to which this adds its writes and sync time
      */
     CommittedState write(CommittedState base, Meta meta, long mark, TreeCounters counters)
@@ -117,12 +119,12 @@ final class CommitWriter {
         }
         counters.writes += pageFile.write(commitBuffer);
         // Write zeros after the new end, which makes the syncs of the next commits cheaper.
-        pageFile.writeAhead(base.meta().highWaterMark(), meta.highWaterMark());
+        pageFile.zeroFillAhead(base.meta().highWaterMark(), meta.highWaterMark());
         boolean durableNow = options.durability() == Durability.EVERY_COMMIT;
         if (durableNow) {
-            long start = nanos();
+            long start = nowNanos();
             pageFile.sync();
-            counters.syncNanos += nanos() - start;
+            counters.syncNanos += nowNanos() - start;
         }
         CommittedState next = CommittedState.of(pageFile, meta, mark);
         if (options.strict()) {
@@ -130,14 +132,14 @@ final class CommitWriter {
         }
         if (options.durability() != Durability.AT_CHECKPOINT) {
             metaPage.fill((byte) 0);
-            long start = nanos();
+            long start = nowNanos();
             pageFile.writeMeta(meta, MetaMarks.NONE, metaPage, durableNow);
-            counters.syncNanos += durableNow ? nanos() - start : 0;
+            counters.syncNanos += durableNow ? nowNanos() - start : 0;
             counters.writes++;
         }
-        if (savesSums) {
+        if (savesChecksums) {
             // Tell the next checkpoint which checksums it has to save.
-            pageFile.savedSums().committed(meta.txid(), commitBuffer);
+            pageFile.savedSums().recordCommit(meta.txid(), commitBuffer);
         }
         return next;
     }
@@ -152,7 +154,7 @@ final class CommitWriter {
     }
 
     /** Ends a write transaction, committed or not. */
-    void end(TreeCounters counters) {
+    void endTransaction(TreeCounters counters) {
         Freelist list = freelist();
         freeCounts = new FreeCounts(list.freeCount(), list.pendingCount());
         arena.reset();
@@ -163,7 +165,7 @@ final class CommitWriter {
     }
 
     /** Whether the same operations must produce the same file as in bbolt. */
-    boolean followsBbolt() {
+    boolean matchesBboltLayout() {
         return options.freelist() == FreelistKind.ARRAY;
     }
 
@@ -180,12 +182,12 @@ final class CommitWriter {
     }
 
     /**
-     * The number of free pages up to which a commit that finds no contiguous free space extends the
-     * file instead; -1 means never. The extra space is only worth it if commits wait for the
-     * device.
+     * Returns how many free pages a commit may leave unused when it extends the file to get
+     * contiguous space; -1 if it must use free pages first. Contiguous space is only worth a larger
+     * file if commits wait for the device.
      */
     private long sparePagesMax(long highWaterMark) {
-        if (options.durability() != Durability.EVERY_COMMIT || isShrinking) {
+        if (options.durability() != Durability.EVERY_COMMIT || mustReuseFreePages) {
             return -1;
         }
         long used = highWaterMark - freelist().freeCount() - freelist().pendingCount();
@@ -196,8 +198,8 @@ final class CommitWriter {
      * Sets whether commits must use free pages instead of extending the file. That is wanted while
      * the file is being shrunk, or filled by a compaction.
      */
-    void setShrinking(boolean value) {
-        isShrinking = value;
+    void setMustReuseFreePages(boolean value) {
+        mustReuseFreePages = value;
     }
 
     ByteArena arena() {
@@ -208,8 +210,8 @@ final class CommitWriter {
         return commitBuffer;
     }
 
-    /** Reads the monotonic clock. The options carry it in their settings for waiting on a lock. */
-    long nanos() {
+    /** Reads the monotonic clock. The only clock in the options is that of {@code lockWait}. */
+    long nowNanos() {
         return options.lockWait().clock().monotonicNanos();
     }
 

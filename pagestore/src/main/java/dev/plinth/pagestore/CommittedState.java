@@ -45,8 +45,8 @@ final class CommittedState {
     }
 
     /**
-     * A hash that identifies the records which the database's user has saved beside it for this
-     * state; see {@link WriteTransaction#setMark}.
+     * The application may save records of its own beside the database file. This hash identifies
+     * the records that belong to this state; see {@link WriteTransaction#setMark}.
      */
     long mark() {
         return mark;
@@ -61,8 +61,8 @@ final class CommittedState {
     }
 
     /**
-     * Checks the consistency of this state, with the free pages from its stored list, or else those
-     * that no tree uses.
+     * Checks the consistency of this state. The free pages are taken from its stored freelist. If
+     * it has none, all pages that no tree uses count as free.
      */
     void check(CheckOptions checkOptions, Consumer<Finding> findings) {
         long[] freePages;

@@ -49,16 +49,16 @@ public final class Compaction {
      */
     public static void copy(
             Database source, Database target, long transactionBytesMax, LongConsumer progress) {
-        try (ReadTransaction reading = source.beginRead()) {
+        try (ReadTransaction sourceTransaction = source.beginRead()) {
             Compaction compaction = new Compaction(target, transactionBytesMax, progress);
             // Make the commits reuse free pages, so that the file grows no more than it must.
-            target.commits().setShrinking(true);
+            target.commitWriter().setMustReuseFreePages(true);
             try {
-                compaction.copyBucket(List.of(), reading.root());
+                compaction.copyBucket(List.of(), sourceTransaction.root());
                 compaction.transaction.commit();
                 progress.accept(compaction.copiedBytes);
             } finally {
-                target.commits().setShrinking(false);
+                target.commitWriter().setMustReuseFreePages(false);
                 compaction.transaction.close();
             }
         }
@@ -67,8 +67,8 @@ public final class Compaction {
     /** Copies a file to another one, which is created if it does not exist. */
     public static void copy(
             Disk disk, Path source, Path target, Options targetOptions, long transactionBytesMax) {
-        Options reading = Options.defaults().withReadOnly(true);
-        try (Database from = Database.open(disk, source, reading);
+        Options sourceOptions = Options.defaults().withReadOnly(true);
+        try (Database from = Database.open(disk, source, sourceOptions);
                 Database to =
                         Database.open(disk, target, targetOptions.withPageSize(from.pageSize()))) {
             copy(from, to, transactionBytesMax);
@@ -92,23 +92,24 @@ public final class Compaction {
     private void copyBucket(List<byte[]> path, Bucket source) {
         Cursor cursor = source.cursor();
         ByteView value = new ByteView();
-        Bucket into = targetBucket(path);
+        Bucket destination = targetBucket(path);
         for (boolean more = cursor.first(); more; more = cursor.next()) {
             byte[] key = cursor.keyBytes();
             if (cursor.isBucket()) {
                 Bucket nested = Objects.requireNonNull(source.bucket(key));
-                makeRoomFor(key.length);
+                countAndCommitIfFull(key.length);
                 targetBucket(path).createBucket(key).setSequence(nested.sequence());
                 List<byte[]> inner = new ArrayList<>(path);
                 inner.add(key);
                 copyBucket(inner, nested);
-                into = targetBucket(path); // the nested copy may have started a new transaction
+                destination =
+                        targetBucket(path); // the nested copy may have started a new transaction
             } else {
                 cursor.value(value);
-                if (makeRoomFor((long) key.length + value.length())) {
-                    into = targetBucket(path);
+                if (countAndCommitIfFull((long) key.length + value.length())) {
+                    destination = targetBucket(path);
                 }
-                into.put(key, value.segment().asSlice(value.offset(), value.length()));
+                destination.put(key, value.segment().asSlice(value.offset(), value.length()));
             }
         }
     }
@@ -117,7 +118,7 @@ public final class Compaction {
      * Counts the bytes of the next entry, and reports progress. If the transaction would become too
      * large, this first commits it and starts a new one. Returns whether it did.
      */
-    private boolean makeRoomFor(long bytes) {
+    private boolean countAndCommitIfFull(long bytes) {
         boolean full = transactionBytesMax != 0 && transactionBytes + bytes > transactionBytesMax;
         if (full) {
             transaction.commit();
@@ -134,7 +135,8 @@ public final class Compaction {
     }
 
     /**
-     * The target's bucket at a path of names, in the current transaction, set to fill its pages.
+     * Returns the target's bucket at a path of names, in the current transaction. It also sets the
+     * bucket to fill its pages completely.
      */
     private Bucket targetBucket(List<byte[]> path) {
         Bucket bucket = transaction.root();

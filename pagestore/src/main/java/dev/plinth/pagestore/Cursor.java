@@ -24,11 +24,13 @@ public final class Cursor {
     private final Bucket bucket;
     private final TreeCursor cursor;
 
-    Cursor(Bucket bucket, @Nullable ScanWindow window, @Nullable UsedPages used) {
+    Cursor(Bucket bucket, @Nullable ScanWindow window, @Nullable UsedPages usedPages) {
         this.bucket = bucket;
         this.cursor =
                 new TreeCursor(
-                        bucket.tree(), window, used == null ? null : used.listenerFor(bucket));
+                        bucket.tree(),
+                        window,
+                        usedPages == null ? null : usedPages.listenerFor(bucket));
     }
 
     /** Moves to the first element. Returns false if the bucket is empty. */
@@ -71,7 +73,7 @@ public final class Cursor {
         if (bucket.tree().isWritable()) {
             throw new IllegalStateException("only for a read transaction");
         }
-        byte[] intact = IntactKeys.first(bucket.tree(), key);
+        byte[] intact = IntactKeys.firstAtOrAfter(bucket.tree(), key);
         return intact != null && seek(intact);
     }
 

@@ -53,7 +53,7 @@ public final class Database implements AutoCloseable {
     private final ReaderRegistry readers = new ReaderRegistry();
     private final WriterLock writerLock;
     private final Arena metaArena = Arena.ofShared();
-    private final CommitWriter commits;
+    private final CommitWriter commitWriter;
     private final Checkpoints checkpoints;
 
     private volatile CommittedState state;
@@ -68,7 +68,10 @@ public final class Database implements AutoCloseable {
     private volatile boolean hasOldCaller;
     private volatile @Nullable Throwable failure;
 
-    /** The {@link #failure}, if that is a damaged page that has ended {@link #commitInSteps}. */
+    /**
+     * The same as {@link #failure} if {@link #commitInSteps} has failed because of a damaged page;
+     * otherwise null.
+     */
     private volatile DatabaseException.@Nullable Corrupted damage;
 
     Database(PageFile pageFile, Meta meta, Options options, boolean savesChecksums) {
@@ -76,13 +79,13 @@ public final class Database implements AutoCloseable {
         this.options = options;
         this.pageFile = pageFile;
         this.writerLock = new WriterLock(pageFile.path(), options.lockWait().clock());
-        this.commits = new CommitWriter(pageFile, options, allocateMetaPage(), savesChecksums);
+        this.commitWriter = new CommitWriter(pageFile, options, allocateMetaPage(), savesChecksums);
         this.checkpoints = new Checkpoints(this, readers, allocateMetaPage());
         if (!options.readOnly()) {
-            pageFile.checked().ensureCapacity(meta.highWaterMark());
+            pageFile.checkedPages().ensureCapacity(meta.highWaterMark());
         } else {
             // A read-only open accepts a damaged state that claims more pages than the file has.
-            pageFile.checked().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
+            pageFile.checkedPages().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         }
         this.state = CommittedState.of(pageFile, meta, pageFile.savedSums().callerMark());
     }
@@ -110,12 +113,13 @@ public final class Database implements AutoCloseable {
     /**
      * Opens a database. If it does not exist and is opened for writing, creates it. Waits for the
      * file lock as the options say. If the file has checksums from {@link #openWithChecksums}, the
-     * first commit makes them void. So opening such a file for writing first compares all pages
-     * with them.
+     * first commit makes them void. So before it allows writes to such a file, this method verifies
+     * all pages against those checksums.
      *
      * @throws DatabaseException.Invalid if the file is not in bbolt's format. A wrong version or
      *     checksum in its meta pages causes {@code VersionMismatch} or {@code ChecksumMismatch}
-     * @throws IllegalStateException if this process keeps the file open; see {@link LockWait}
+     * @throws IllegalStateException if this process already has the file open, and does not close
+     *     it in time; see {@link LockWait}
      */
     public static Database open(Disk disk, Path path, Options options) {
         return DatabaseOpening.open(disk, path, options, /* savesChecksums= */ false);
@@ -159,20 +163,17 @@ public final class Database implements AutoCloseable {
         return hasOldCaller;
     }
 
-    /**
-     * Finishes the opening: loads the free pages, and starts checkpoints if the options ask for
-     * them.
-     */
-    void prepare() {
+    /** Loads the free pages, and starts checkpoints if the options ask for them. */
+    void finishOpening() {
         if (!options.readOnly() || options.preloadFreelist()) {
-            commits.loadFreelist(state);
+            commitWriter.loadFreelist(state);
         }
         if (options.readOnly()) {
             return;
         }
         if (options.durability() == Durability.AT_CHECKPOINT) {
             checkpoints.start(state);
-        } else if (commits.persistsFreelist() && !state.meta().isFreelistPersisted()) {
+        } else if (commitWriter.persistsFreelist() && !state.meta().isFreelistPersisted()) {
             // An empty commit stores the list that the scan has found.
             try (WriteTransaction transaction = beginWrite()) {
                 transaction.commit();
@@ -193,9 +194,9 @@ public final class Database implements AutoCloseable {
         // Start over if a commit came in between; ReaderRegistry explains why.
         while (current != state) {
             current = state;
-            readers.set(slot, current.txid());
+            readers.setTxid(slot, current.txid());
         }
-        return started(current, slot, owner);
+        return newReadTransaction(current, slot, owner);
     }
 
     /**
@@ -204,7 +205,7 @@ public final class Database implements AutoCloseable {
      *
      * @param owner the thread that will end the transaction; null if that is not known
      */
-    ReadTransaction started(CommittedState current, int slot, @Nullable Thread owner) {
+    ReadTransaction newReadTransaction(CommittedState current, int slot, @Nullable Thread owner) {
         if (!open) {
             readers.release(slot);
             throw new DatabaseException.NotOpen();
@@ -240,8 +241,10 @@ public final class Database implements AutoCloseable {
             if (!open) {
                 throw new DatabaseException.NotOpen();
             }
-            requireSound();
-            commits.freelist().releasePending(readers.snapshots(checkpoints::durable));
+            requireNoFailure();
+            commitWriter
+                    .freelist()
+                    .releasePending(readers.txidsInUse(checkpoints::durableStateToken));
             CommittedState base = state;
             // With checkpoints, every second id is left for their meta pages; see Checkpoints.
             int step = options.durability() == Durability.AT_CHECKPOINT ? 2 : 1;
@@ -278,13 +281,14 @@ public final class Database implements AutoCloseable {
     public <T extends @Nullable Object> T updateAndGet(Function<WriteTransaction, T> change) {
         try (WriteTransaction transaction = beginWrite()) {
             writerLock
-                    .pin(); // a nested write on this thread now throws, instead of waiting for ever
-            transaction.manage(); // the function must not commit or roll back
+                    .confineToThisThread(); // a nested write on this thread now throws, instead of
+            // waiting for ever
+            transaction.enterUpdate(); // the function must not commit or roll back
             T result;
             try {
                 result = change.apply(transaction);
             } finally {
-                transaction.unmanage();
+                transaction.leaveUpdate();
             }
             transaction.commit();
             return result;
@@ -292,7 +296,7 @@ public final class Database implements AutoCloseable {
     }
 
     void requireOutsideUpdate() {
-        writerLock.requireNotPinned();
+        writerLock.requireNotConfinedToThisThread();
     }
 
     /**
@@ -308,15 +312,15 @@ public final class Database implements AutoCloseable {
         if (options.durability() != Durability.AT_CHECKPOINT) {
             throw new IllegalStateException("only checkpoints make several commits atomic");
         }
-        checkpoints.holdBackDuring(steps);
+        checkpoints.runWithoutCheckpoints(steps);
     }
 
     // ---------------------------------------------------------------- commit
 
     /**
-     * Makes the committing thread the owner of the writer lock. If another thread has begun the
-     * transaction, that one may now wait for the lock without a time limit, however slow the commit
-     * is.
+     * Makes the committing thread the owner of the writer lock. This matters if thread A has begun
+     * the transaction and thread B commits it. If A now waits for the lock, that no longer looks
+     * like a deadlock with itself, so A waits without a time limit, however slow the commit is.
      */
     void beginCommit() {
         writerLock.takeOver();
@@ -324,11 +328,11 @@ public final class Database implements AutoCloseable {
 
     /** Writes a transaction's pages, syncs them as the options say, and publishes the new state. */
     void persist(WriteTransaction transaction, Meta meta) throws IOException {
-        state = commits.write(state, meta, transaction.mark(), transaction.counters());
+        state = commitWriter.write(state, meta, transaction.mark(), transaction.counters());
     }
 
     void endWrite(TreeCounters counters) {
-        commits.end(counters);
+        commitWriter.endTransaction(counters);
         writerLock.release();
     }
 
@@ -353,24 +357,24 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Truncates at most {@code cutBytesMax} of the free space at the end of the file. Returns false
-     * if there is none.
+     * Truncates at most {@code truncateBytesMax} of the free space at the end of the file. Returns
+     * false if there is none.
      */
-    boolean truncate(long cutBytesMax) {
-        boolean cut;
+    boolean truncate(long truncateBytesMax) {
+        boolean hasTruncated;
         writerLock.acquire();
         try {
-            requireSound();
-            cut = checkpoints.truncate(cutBytesMax);
+            requireNoFailure();
+            hasTruncated = checkpoints.truncate(truncateBytesMax);
         } catch (IOException e) {
             throw fail("truncate", e);
         } finally {
             writerLock.release();
         }
-        if (cut) {
+        if (hasTruncated) {
             sync();
         }
-        return cut;
+        return hasTruncated;
     }
 
     /**
@@ -378,7 +382,7 @@ public final class Database implements AutoCloseable {
      * Durability#NEVER}, where commits do not sync.
      */
     public void sync() {
-        requireSound();
+        requireNoFailure();
         try {
             pageFile.sync();
         } catch (IOException e) {
@@ -407,7 +411,7 @@ public final class Database implements AutoCloseable {
      * as such, so that later writes report the damage and not a failed write: the caller may then
      * go on reading, and get a repair meanwhile.
      */
-    void failSteps(Throwable cause) {
+    void failCommitInSteps(Throwable cause) {
         if (failure == null && cause instanceof DatabaseException.Corrupted corrupted) {
             damage = corrupted;
         }
@@ -419,7 +423,7 @@ public final class Database implements AutoCloseable {
     }
 
     /** Throws if an earlier failure has blocked all writes. */
-    void requireSound() {
+    void requireNoFailure() {
         Throwable cause = failure;
         if (cause != null) {
             DatabaseException.Corrupted found = damage;
@@ -432,27 +436,27 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Sets the size up to which the file can stay in the page cache. If the file is larger, readers
-     * soon stop the kernel's read-ahead and load only the pages that they need, and a {@link Scan}
-     * or a copy frees the pages that it has loaded.
+     * Sets the size up to which the file can stay in the page cache. If the file is larger, the
+     * kernel's read-ahead is soon switched off, so that readers load only the pages that they need.
+     * A {@link Scan} or a copy then also evicts the pages that it has loaded.
      *
      * @param bytes gives that size. It is called once, when the file is larger than 64 MiB
      */
     public void limitCache(LongSupplier bytes) {
         if (!options.lockInMemory()) {
-            pageFile.cache().limit(bytes);
+            pageFile.cache().setLimit(bytes);
         }
     }
 
     /**
-     * Frees the memory that large transactions have left for the next ones. Does nothing while a
-     * write transaction is open.
+     * Frees the buffers that large transactions have allocated and kept for reuse. Does nothing
+     * while a write transaction is open.
      */
     public void shrinkBuffers() {
         if (writerLock.tryAcquire()) {
             try {
-                commits.arena().shrink();
-                commits.commitBuffer().shrink();
+                commitWriter.arena().shrink();
+                commitWriter.commitBuffer().shrink();
             } finally {
                 writerLock.release();
             }
@@ -488,13 +492,14 @@ public final class Database implements AutoCloseable {
 
     /** Sets who is told, on the reader's thread, whenever a page does not match its checksum. */
     public void onDamage(Consumer<DamagedPage> listener) {
-        pageFile.sums().onDamage(listener);
+        pageFile.checksums().onDamage(listener);
     }
 
     /**
-     * Makes each page be checked again at its next use. Otherwise, a page is only checked at its
-     * first use. Call this regularly: the kernel may evict a page and read it from the device
-     * again, and does not tell. {@link UsedPages} covers the time between two calls.
+     * Forgets which pages have been checked, so that each is checked again at its next use.
+     * Otherwise, a page is only checked at its first use. Call this regularly, because the kernel
+     * may silently evict a page and read it from the device again. {@link UsedPages} covers the
+     * time between two calls.
      */
     public void expireChecks() {
         pageFile.expireChecks();
@@ -502,12 +507,12 @@ public final class Database implements AutoCloseable {
 
     /** Whether any page counts as checked, so that {@link #expireChecks} has something to do. */
     public boolean hasChecks() {
-        return pageFile.checked().isUsed();
+        return pageFile.checkedPages().hasPages();
     }
 
     /** Sets a callback that runs, on any thread, when {@link #hasChecks} becomes true. */
     public void onFirstCheck(Runnable callback) {
-        pageFile.checked().onUse(callback);
+        pageFile.checkedPages().onFirstAdd(callback);
     }
 
     /**
@@ -561,8 +566,8 @@ public final class Database implements AutoCloseable {
     /** Sizes, free pages, readers and total work so far. */
     public Stats stats() {
         CommittedState current = state;
-        CommitWriter.FreeCounts counts = commits.freeCounts();
-        long[] snapshots = readers.snapshots();
+        CommitWriter.FreeCounts counts = commitWriter.freeCounts();
+        long[] readerTxids = readers.txidsInUse();
         return new Stats(
                 pageSize(),
                 current.meta().highWaterMark() * pageSize(),
@@ -570,18 +575,18 @@ public final class Database implements AutoCloseable {
                 counts.pending(),
                 FreelistPage.sizeOf(counts.free() + counts.pending()),
                 // The durable state has a reader slot too, but is no transaction.
-                snapshots.length - (checkpoints.durable() == null ? 0 : 1),
-                snapshots.length == 0 ? current.txid() : snapshots[0],
-                readers.starts(),
-                commits.totals());
+                readerTxids.length - (checkpoints.durableStateToken() == null ? 0 : 1),
+                readerTxids.length == 0 ? current.txid() : readerTxids[0],
+                readers.startedTransactions(),
+                commitWriter.totals());
     }
 
     CommittedState state() {
         return state;
     }
 
-    CommitWriter commits() {
-        return commits;
+    CommitWriter commitWriter() {
+        return commitWriter;
     }
 
     PageFile pageFile() {
@@ -602,7 +607,7 @@ public final class Database implements AutoCloseable {
             return;
         }
         try {
-            commits.close();
+            commitWriter.close();
             metaArena.close();
             pageFile.close();
         } finally {
@@ -621,7 +626,7 @@ public final class Database implements AutoCloseable {
     @Override
     public void close() {
         requireOutsideUpdate();
-        if (!isClosed && !readers.awaitOwn(options.lockWait().clock())) {
+        if (!isClosed && !readers.awaitThisThreadsReaders(options.lockWait().clock())) {
             throw new IllegalStateException(
                     path()
                             + ": this thread has begun a read transaction that is still open;"
@@ -647,7 +652,7 @@ public final class Database implements AutoCloseable {
             }
         } finally {
             open = false;
-            checkpoints.end();
+            checkpoints.close();
             // Release the lock before waiting for the readers. A thread with an open read
             // transaction may be waiting to write: it must get the lock and fail, or it never ends
             // that transaction.
@@ -657,7 +662,7 @@ public final class Database implements AutoCloseable {
     }
 
     private void closeFileAfterReaders() {
-        readers.awaitNone();
+        readers.awaitNoReaders();
         writerLock.acquire();
         try {
             closeFile();

@@ -11,22 +11,24 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Opens a {@link Database}: finds the newest committed state in its file, checks it, and makes it
- * durable before anyone relies on it.
+ * durable before anyone relies on it. <em>Saved checksums</em> are checksums of the pages that were
+ * stored when the database was last in use.
  */
 final class DatabaseOpening {
     /** No real file reaches this many transactions. Larger ids could overflow. */
     private static final long TXID_MAX = Long.MAX_VALUE / 2;
 
     /**
-     * A file with saved checksums is preloaded only up to this size. Opening it reads no page, but
-     * loading a small file still makes the first reads faster.
+     * A file with saved checksums is preloaded only up to this size. Opening such a file needs none
+     * of its pages, so preloading only serves to make the first reads faster.
      */
     private static final long PRELOAD_BYTES_MAX = 256 << 20;
 
     private DatabaseOpening() {}
 
     static Database open(Disk disk, Path path, Options options, boolean savesChecksums) {
-        // With checksums, the decision to load the whole file comes later, once they are read.
+        // The option "populate" preloads the file. With checksums, postpone that decision until we
+        // know whether saved checksums exist.
         PageFile pageFile =
                 PageFile.open(disk, path, savesChecksums ? options.withPopulate(false) : options);
         Meta meta;
@@ -37,12 +39,15 @@ final class DatabaseOpening {
                 throw new DatabaseException.Corrupted(path, meta.pageId(), problem);
             }
             if (!options.readOnly()) {
-                pageFile.makeFoundStateDurable();
+                pageFile.makeOpenedStateDurable();
             }
             pageFile.savedSums().load(savesChecksums);
-            boolean isWorthLoading =
+            boolean isWorthPreloading =
                     !pageFile.savedSums().isLoaded() || pageFile.fileBytes() <= PRELOAD_BYTES_MAX;
-            if (savesChecksums && options.populate() && !options.lockInMemory() && isWorthLoading) {
+            if (savesChecksums
+                    && options.populate()
+                    && !options.lockInMemory()
+                    && isWorthPreloading) {
                 pageFile.preload();
             }
         } catch (IOException e) {
@@ -57,8 +62,9 @@ final class DatabaseOpening {
         boolean isTruncated =
                 !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pagesInFile) > 0;
         Meta initialMeta = isTruncated ? meta.withHighWaterMark(pagesInFile) : meta;
-        // With checksums, ignore a stored list of free pages, which no checksum protects. Finding
-        // them in the trees is cheap, because computing the checksums reads all pages anyway.
+        // With checksums, ignore a stored list of free pages, because no checksum protects it.
+        // Finding the free pages by walking the trees is cheap, because computing the checksums
+        // reads all pages anyway.
         boolean dropsFreelist = savesChecksums && !isTruncated && meta.isFreelistPersisted();
         if (dropsFreelist) {
             initialMeta = withoutFreelist(meta);
@@ -73,7 +79,7 @@ final class DatabaseOpening {
             if (isTruncated) {
                 recoverTruncated(database, meta);
             } else {
-                database.prepare();
+                database.finishOpening();
             }
             if (dropsFreelist) {
                 replaceMeta(database);
@@ -104,10 +110,10 @@ final class DatabaseOpening {
     }
 
     /**
-     * Repairs a file that is shorter than its state. Earlier versions of Plinth could truncate the
-     * file while a checkpoint was writing the meta page of a state with a longer file. Only free
-     * pages were cut off, so the state is intact if all pages of its trees exist. The search for
-     * free pages verifies that. A file with a stored free list skips this search, so we reject it.
+     * Repairs a file that has fewer pages than its meta page says. Earlier versions of Plinth could
+     * cause this, by truncating the file during a checkpoint. Only free pages were cut off, so the
+     * state is intact if all pages of its trees exist. The search for free pages verifies that. A
+     * file with a stored free list skips this search, so we reject it.
      */
     private static void recoverTruncated(Database database, Meta meta) {
         DatabaseException.Corrupted refusal =
@@ -117,7 +123,7 @@ final class DatabaseOpening {
             throw refusal;
         }
         try {
-            database.prepare();
+            database.finishOpening();
         } catch (DatabaseException.Corrupted e) {
             refusal.addSuppressed(e);
             throw refusal;
@@ -137,8 +143,8 @@ final class DatabaseOpening {
     }
 
     /**
-     * Writes a meta page that matches the opened state, by means of an empty commit and a
-     * checkpoint, for the next program that opens the file.
+     * Makes an empty commit and a checkpoint, so that the next program that opens the file finds a
+     * meta page that matches the opened state.
      */
     private static void replaceMeta(Database database) {
         try (WriteTransaction transaction = database.beginWrite()) {

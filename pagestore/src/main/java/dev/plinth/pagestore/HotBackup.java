@@ -25,9 +25,9 @@ import org.jspecify.annotations.Nullable;
  * beside the database. It reads through the open file, so it cannot accidentally copy another file
  * that has taken its name.
  *
- * <p>Page 0 gets the state's transaction id and page 1 the id before it. In the original, an id's
- * parity determines its page. That does not matter here: both pages point to the same state, so the
- * next commit may overwrite either of them.
+ * <p>Meta page 0 gets the state's transaction id, and meta page 1 that id minus one. Normally, even
+ * ids go to page 0 and odd ones to page 1. The copy can ignore this rule: both pages point to the
+ * same state, so the next commit may overwrite either of them.
  */
 final class HotBackup {
     private static final int CHUNK_BYTES = 1 << 20;
@@ -90,7 +90,7 @@ final class HotBackup {
         }
         MemorySegment piece = chunk.asSlice(0, Math.min(chunk.byteSize(), sizeBytes() - at));
         // Read ahead, without filling the page cache.
-        window.need(at, piece.byteSize());
+        window.prefetch(at, piece.byteSize());
         // If the file has been truncated since, the missing pages are free in this state.
         piece.asSlice(pageFile.file().pread(piece, at)).fill((byte) 0);
         verify(page, piece);
@@ -101,24 +101,24 @@ final class HotBackup {
      * Compares the pages just read with their checksums. Throws for a mismatch, unless the page is
      * free in this state.
      */
-    private void verify(long first, MemorySegment piece) throws IOException {
+    private void verify(long firstPage, MemorySegment piece) throws IOException {
         int pageSize = meta.pageSize();
         for (long at = 0; at < piece.byteSize(); at += pageSize) {
-            long page = first + at / pageSize;
+            long page = firstPage + at / pageSize;
             // The writer may just be filling a page that is free in this state. So after a
             // mismatch, read the page again between two commits.
-            if (pageFile.sums().matches(page, piece, at)
-                    || pageFile.readIntact(page, piece.asSlice(at, pageSize))) {
+            if (pageFile.checksums().matches(page, piece, at)
+                    || pageFile.readAndVerify(page, piece.asSlice(at, pageSize))) {
                 continue;
             }
             if (freePages == null) {
                 // Make the search for free pages validate all pages anew. If the damaged page is in
                 // use, the search then throws an error that names its keys.
-                pageFile.checked().clear();
+                pageFile.checkedPages().clear();
                 freePages = FreePages.of(meta, pages);
             }
             if (Arrays.binarySearch(freePages, page) < 0) {
-                throw pageFile.sums().damaged(page, MemorySegment.NULL);
+                throw pageFile.checksums().reportDamage(page, MemorySegment.NULL);
             }
         }
     }

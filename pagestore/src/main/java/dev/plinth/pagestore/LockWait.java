@@ -30,8 +30,8 @@ public record LockWait(
     }
 
     static LockWait of(dev.plinth.pagestore.options.LockWait wait) {
-        // Keep a pause that already has the old type. Wrap any other one, whose method nanos
-        // sleeps.
+        // Keep a pause that already has the deprecated type. Adapt any other one; nanos() is the
+        // method that sleeps.
         Pause pause = wait.pause() instanceof Pause same ? same : wait.pause()::nanos;
         return new LockWait(
                 wait.timeoutNanos(), wait.noticeAfterNanos(), wait.notice(), wait.clock(), pause);

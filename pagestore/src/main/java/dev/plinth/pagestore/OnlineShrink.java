@@ -18,10 +18,11 @@ import java.util.List;
  * Makes a database file smaller while it is in use, which is how a member defragments without a
  * pause. Each step is a normal, short write transaction. It moves some pages from the end of the
  * file to free pages near the start, and merges half-empty leaves. Once the last pages are free and
- * no state needs them, it truncates the file. Reading and writing continue in between.
+ * no reader or checkpoint needs them, it truncates the file. Reading and writing continue in
+ * between.
  *
- * <p>A read transaction determines which pages to move, so the search does not block the writer. If
- * something has changed by the time a step gets to it, the step skips it.
+ * <p>The search for pages to move runs in a read transaction, so it does not block the writer. A
+ * step skips a page that has changed since the search.
  *
  * <p>Pages that readers or the last checkpoint can still see cannot be released. With {@link
  * Durability#AT_CHECKPOINT}, progress therefore requires a checkpoint between steps.
@@ -36,7 +37,7 @@ public final class OnlineShrink {
     private static final int SEARCH_PAGES_MAX = 100_000;
 
     /** How much to truncate at a time, because commits have to wait meanwhile. */
-    private static final long CUT_BYTES_MAX = 8L << 20;
+    private static final long TRUNCATE_BYTES_MAX = 8L << 20;
 
     /**
      * How many pages a step examines for each page that it may move. Not all pages fit elsewhere.
@@ -44,34 +45,34 @@ public final class OnlineShrink {
     private static final int ATTEMPTS_PER_PAGE = 8;
 
     /**
-     * How many free pages to leave for the next commits, in addition to a tenth of the used ones. A
-     * tiny database leaves fewer, or most of its file would stay free.
+     * The shrunken file keeps some free pages for the next commits: a tenth of the number of used
+     * pages, plus this many. A tiny database keeps fewer, or most of its file would stay free.
      */
     private static final long SLACK_PAGES = 16;
 
     /**
-     * A node of at least this many pages may move to any lower place, even one that is still after
-     * {@link #targetEnd}. There may not be so many adjacent free pages before that, and one large
-     * value must not keep the file large.
+     * A node of at least this many pages may move to any lower place, even one beyond {@link
+     * #targetEnd}. There may not be enough adjacent free pages below {@code targetEnd}, and one
+     * large value must not keep the file large.
      */
     private static final long LONG_RUN_PAGES = 8;
 
     /** How full a page of merged leaves becomes; the rest is room for changes. */
-    private static final double FILL_PERCENT = 0.9;
+    private static final double FILL_FRACTION = 0.9;
 
     private final Database database;
     private final int searchPagesMax;
-    private final long cutBytesMax;
+    private final long truncateBytesMax;
     private final Deque<Candidate> candidates = new ArrayDeque<>();
 
     /** Pages from here on have to move. */
     private long targetEnd;
 
-    /** Whether the last search covered everything after the size that the file should reach. */
-    private boolean isLastPart;
+    /** Whether the last search covered all pages beyond the size that the file should reach. */
+    private boolean hasSearchedWholeTail;
 
     /** Whether the next step can use the result of the last search, even if that found nothing. */
-    private boolean isSearched;
+    private boolean hasFreshSearch;
 
     private volatile long syncNanos;
 
@@ -79,32 +80,32 @@ public final class OnlineShrink {
      * A page to move, or adjacent leaves to merge, identified by their bucket and a key in them.
      *
      * @param path the names of the nested buckets that lead to their bucket
-     * @param leaves how many leaves to merge; 0 for a page to move
+     * @param leavesToMerge how many leaves to merge; 0 for a page to move
      * @param page where the page to move was found; 0 for leaves to merge
      */
     @SuppressWarnings("ArrayRecordComponent") // never compared
-    private record Candidate(List<byte[]> path, byte[] key, int leaves, long page) {}
+    private record Candidate(List<byte[]> path, byte[] key, int leavesToMerge, long page) {}
 
     /** Creates a shrink; nothing happens before the first step. */
     public OnlineShrink(Database database) {
-        this(database, SEARCH_PAGES_MAX, CUT_BYTES_MAX);
+        this(database, SEARCH_PAGES_MAX, TRUNCATE_BYTES_MAX);
     }
 
-    /** Creates a shrink that truncates at most {@code cutBytesMax} at a time. */
-    public OnlineShrink(Database database, long cutBytesMax) {
-        this(database, SEARCH_PAGES_MAX, cutBytesMax);
+    /** Creates a shrink with its own limit on how much to truncate at a time. */
+    public OnlineShrink(Database database, long truncateBytesMax) {
+        this(database, SEARCH_PAGES_MAX, truncateBytesMax);
     }
 
     /**
      * Creates a shrink with the given limits instead of the defaults.
      *
      * @param searchPagesMax how many pages at the end of the file one search covers
-     * @param cutBytesMax how much to truncate at a time
+     * @param truncateBytesMax how much to truncate at a time
      */
-    public OnlineShrink(Database database, int searchPagesMax, long cutBytesMax) {
+    public OnlineShrink(Database database, int searchPagesMax, long truncateBytesMax) {
         this.database = database;
         this.searchPagesMax = searchPagesMax;
-        this.cutBytesMax = cutBytesMax;
+        this.truncateBytesMax = truncateBytesMax;
     }
 
     /**
@@ -146,9 +147,9 @@ public final class OnlineShrink {
      * takes the lock.
      */
     public void search() {
-        if (candidates.isEmpty() && !isSearched) {
+        if (candidates.isEmpty() && !hasFreshSearch) {
             findCandidates();
-            isSearched = true;
+            hasFreshSearch = true;
         }
     }
 
@@ -157,11 +158,12 @@ public final class OnlineShrink {
      * file.
      */
     public Step step(int pagesMax) {
-        database.commits()
-                .setShrinking(true); // commits now use free pages instead of growing the file
+        database.commitWriter()
+                .setMustReuseFreePages(
+                        true); // commits now use free pages instead of growing the file
         search();
-        isSearched = false;
-        boolean finished = candidates.isEmpty() && isLastPart;
+        hasFreshSearch = false;
+        boolean isNothingToMove = candidates.isEmpty() && hasSearchedWholeTail;
         long moved = 0;
         long trimmed;
         try (WriteTransaction transaction = database.beginWrite()) {
@@ -169,7 +171,7 @@ public final class OnlineShrink {
             trimmed = transaction.trimAndPreferLowest();
             int attempts = pagesMax * ATTEMPTS_PER_PAGE;
             while (moved < pagesMax && attempts-- > 0 && !candidates.isEmpty()) {
-                moved += move(transaction, candidates.removeFirst());
+                moved += moveOrMerge(transaction, candidates.removeFirst());
             }
             if (moved > 0 || trimmed > 0) {
                 transaction.commit();
@@ -178,13 +180,13 @@ public final class OnlineShrink {
                 syncNanos = before + transaction.stats().syncNanos();
             }
         }
-        boolean cut = truncate();
-        boolean isDone = finished && trimmed == 0 && !cut;
-        database.commits().setShrinking(!isDone);
+        boolean hasTruncated = truncate();
+        boolean isDone = isNothingToMove && trimmed == 0 && !hasTruncated;
+        database.commitWriter().setMustReuseFreePages(!isDone);
         return new Step(
                 moved,
                 trimmed,
-                cut,
+                hasTruncated,
                 database.pageFile().fileBytes(),
                 /* endsPass= */ candidates.isEmpty(),
                 isDone);
@@ -195,7 +197,7 @@ public final class OnlineShrink {
      * is nothing to truncate.
      */
     public boolean truncate() {
-        return database.truncate(cutBytesMax);
+        return database.truncate(truncateBytesMax);
     }
 
     /**
@@ -207,7 +209,7 @@ public final class OnlineShrink {
     }
 
     /** Moves or merges pages. Returns how many it wrote; 0 if the candidate is outdated. */
-    private long move(WriteTransaction transaction, Candidate candidate) {
+    private long moveOrMerge(WriteTransaction transaction, Candidate candidate) {
         Bucket bucket = transaction.root();
         for (byte[] name : candidate.path) {
             bucket = bucket.bucket(name);
@@ -216,16 +218,17 @@ public final class OnlineShrink {
             }
         }
         Rearrangement rearrangement = new Rearrangement(bucket.tree());
-        if (candidate.leaves > 0) {
-            bucket.setFillPercent(FILL_PERCENT);
-            return rearrangement.join(candidate.key, candidate.leaves, transaction.pageSink());
+        if (candidate.leavesToMerge > 0) {
+            bucket.setFillPercent(FILL_FRACTION);
+            return rearrangement.mergeLeaves(
+                    candidate.key, candidate.leavesToMerge, transaction.pageSink());
         }
         // The lambda says whether a node of so many pages has room at a lower place.
         return rearrangement.relocate(
                 candidate.key,
                 targetEnd,
                 pages ->
-                        database.commits()
+                        database.commitWriter()
                                 .freelist()
                                 .hasRunBelow(
                                         pages < LONG_RUN_PAGES ? targetEnd : candidate.page,
@@ -243,7 +246,7 @@ public final class OnlineShrink {
             // The file can only be truncated once all pages at its end have moved. So if there is
             // too much for one search, the last pages come first.
             targetEnd = Math.max(wantedEnd, end - searchPagesMax);
-            isLastPart = targetEnd == wantedEnd;
+            hasSearchedWholeTail = targetEnd == wantedEnd;
             new Search(transaction.pages())
                     .searchTree(
                             List.of(),
@@ -260,13 +263,13 @@ public final class OnlineShrink {
     private final class Search {
         private final Pages pages;
         private final MemorySegment map;
-        private final LeafJoins joins;
-        private int joinsFound;
+        private final LeafMergeFinder mergeFinder;
+        private int mergesFound;
 
         Search(Pages pages) {
             this.pages = pages;
             this.map = pages.map();
-            this.joins = new LeafJoins(pages, FILL_PERCENT);
+            this.mergeFinder = new LeafMergeFinder(pages, FILL_FRACTION);
         }
 
         /**
@@ -274,17 +277,18 @@ public final class OnlineShrink {
          * page.
          */
         void searchTree(List<byte[]> path, long page, byte[] key, int depth) {
-            if (depth > Pages.PATH_MAX) {
+            if (depth > Pages.NESTED_DEPTH_MAX) {
                 throw pages.corrupted(page, "tree too deep: a cycle of pages");
             }
             long offset = pages.locate(page);
             boolean leaf = PageHeader.isLeaf(map, offset);
             int count = PageHeader.count(map, offset);
             if (page >= targetEnd) {
-                candidates.add(new Candidate(path, key, /* leaves= */ 0, page));
+                candidates.add(new Candidate(path, key, /* leavesToMerge= */ 0, page));
             }
-            if (!leaf && joinsFound < searchPagesMax) {
-                joins.find(offset, (first, leaves) -> addJoin(path, offset, first, leaves));
+            if (!leaf && mergesFound < searchPagesMax) {
+                mergeFinder.find(
+                        offset, (first, leaves) -> addMergeCandidate(path, offset, first, leaves));
             }
             for (int i = 0; i < count; i++) {
                 if (leaf) {
@@ -296,8 +300,8 @@ public final class OnlineShrink {
             }
         }
 
-        private void addJoin(List<byte[]> path, long branch, int first, int leaves) {
-            joinsFound++;
+        private void addMergeCandidate(List<byte[]> path, long branch, int first, int leaves) {
+            mergesFound++;
             candidates.add(new Candidate(path, childKey(branch, first), leaves, /* page= */ 0));
         }
 

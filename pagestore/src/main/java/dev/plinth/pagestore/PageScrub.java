@@ -28,16 +28,17 @@ import org.jspecify.annotations.Nullable;
  * durable state (the last checkpoint), whose pages are on the device and do not change. It reads
  * the pages of its trees with direct I/O, because the page cache would hide what the disk has lost.
  * It checks each page with the same rules as the first access through the mapping, and its keys
- * against the parent's. Between turns nothing is protected, so the scrub does not make the file
- * grow. The next turn continues at the key where the last one stopped, in whatever state is durable
- * then.
+ * against the parent's. Between turns the scrub holds no read transaction, so it does not make the
+ * file grow. The next turn continues at the key where the last one stopped, in whatever state is
+ * durable then.
  *
  * <p><b>What it cannot detect:</b> in a database without checksums, a changed value goes unnoticed
  * unless the device reports an error. If the file system does not support direct I/O, the scrub
  * reads the page cache.
  *
- * <p>A turn reads the path from the root once, then the requested bytes, and at most 256 KiB more
- * or one page with its overflow pages. Use an object from one thread.
+ * <p>A turn reads the path from the root once, and then the requested number of bytes. It may
+ * exceed that number by 256 KiB, or by one page with its overflow pages. Use an object from one
+ * thread.
  */
 public final class PageScrub {
     private static final List<byte[]> START = List.of();
@@ -49,7 +50,7 @@ public final class PageScrub {
      * Where to continue: the keys of the nested buckets, then the key in the last one. Everything
      * before it is done.
      */
-    private List<byte[]> position = START;
+    private List<byte[]> resumePosition = START;
 
     /** Creates a scrub; the first turn begins a pass. */
     public PageScrub(Disk disk, Database database) {
@@ -78,19 +79,19 @@ public final class PageScrub {
         try (ReadTransaction pinned = database.beginDurableRead();
                 DiskFile file = open();
                 RunReader reader = new RunReader(file, pinned.state().pages())) {
-            if (!isTheDatabase(file)) {
+            if (!isDatabaseFile(file)) {
                 // Another file now has this name. Its owner is responsible for scrubbing it.
                 return new Turn(/* readBytes= */ 0, /* isComplete= */ false);
             }
             Walk walk = new Walk(pinned.state().pages(), reader, bytesMax);
             long root = pinned.state().meta().root();
-            List<byte[]> resume = position;
-            position = START; // stays so if the walk throws
+            List<byte[]> resume = resumePosition;
+            resumePosition = START; // stays so if the walk throws
             boolean isComplete =
                     walk.checkTree(
                             root, /* readAhead= */ 1, START, resume, Bounds.NONE, /* depth= */ 0);
-            position = walk.end;
-            return new Turn(reader.readBytes(), isComplete);
+            resumePosition = walk.stopPosition;
+            return new Turn(reader.totalBytesRead(), isComplete);
         }
     }
 
@@ -135,7 +136,7 @@ public final class PageScrub {
         }
     }
 
-    private boolean isTheDatabase(DiskFile file) throws IOException {
+    private boolean isDatabaseFile(DiskFile file) throws IOException {
         return file.status().isSameFile(database.pageFile().file().status());
     }
 
@@ -152,7 +153,7 @@ public final class PageScrub {
         }
 
         /** Whether the last turn has already covered all of this range. */
-        boolean isBelow(List<byte[]> resume) {
+        boolean endsBefore(List<byte[]> resume) {
             return !resume.isEmpty()
                     && high != null
                     && Arrays.compareUnsigned(high, resume.getFirst()) <= 0;
@@ -168,7 +169,7 @@ public final class PageScrub {
         private final long bytesMax;
 
         /** Where the turn stopped. */
-        List<byte[]> end = START;
+        List<byte[]> stopPosition = START;
 
         Walk(Pages pages, RunReader reader, long bytesMax) {
             this.pages = pages;
@@ -192,7 +193,7 @@ public final class PageScrub {
                 Bounds bounds,
                 int depth)
                 throws IOException {
-            if (depth > Pages.PATH_MAX) {
+            if (depth > Pages.NESTED_DEPTH_MAX) {
                 throw pages.corrupted(page, "tree too deep: a cycle of pages");
             }
             reader.load(page, readAhead);
@@ -232,18 +233,18 @@ public final class PageScrub {
                 throws IOException {
             for (int i = 0; i < children.length; i++) {
                 boolean isLast = i == children.length - 1;
-                // A search for a key smaller than all others goes to child 0, so its first key has
-                // no lower bound.
-                Bounds inner =
+                // A search for a key smaller than all others goes to child 0, so keys[0] is not a
+                // lower bound for that child.
+                Bounds childBounds =
                         new Bounds(
                                 i == 0 ? bounds.low : keys[i], isLast ? bounds.high : keys[i + 1]);
-                if (!inner.isBelow(resume)
+                if (!childBounds.endsBefore(resume)
                         && !checkTree(
                                 children[i],
                                 pagesToReadAhead(children, i),
                                 path,
                                 resume,
-                                inner,
+                                childBounds,
                                 depth + 1)) {
                     return false;
                 }
@@ -274,14 +275,14 @@ public final class PageScrub {
                 if (order < 0) {
                     continue;
                 }
-                List<byte[]> inside = order == 0 ? resume.subList(1, resume.size()) : START;
+                List<byte[]> nestedResume = order == 0 ? resume.subList(1, resume.size()) : START;
                 // The smallest key after this one has one more byte, which is 0.
                 byte[] next = Arrays.copyOf(bucket.key, bucket.key.length + 1);
                 if (!checkTree(
                                 bucket.root,
                                 /* readAhead= */ 1,
                                 appended(path, bucket.key),
-                                inside,
+                                nestedResume,
                                 Bounds.NONE,
                                 depth + 1)
                         || !continueOrStopAt(path, next)) {
@@ -297,10 +298,10 @@ public final class PageScrub {
          * is null.
          */
         private boolean continueOrStopAt(List<byte[]> path, byte @Nullable [] next) {
-            if (next == null || reader.readBytes() < bytesMax) {
+            if (next == null || reader.totalBytesRead() < bytesMax) {
                 return true;
             }
-            end = appended(path, next);
+            stopPosition = appended(path, next);
             return false;
         }
 

@@ -55,8 +55,8 @@ public final class ReadTransaction extends Transaction {
     private final @Nullable Thread owner;
 
     /**
-     * Makes the slices that callers get for keys and values. It is null until the first slice, so
-     * that most transactions end without locking and closing it.
+     * Makes the memory segments in which callers get keys and values. It is created on first use,
+     * so that most transactions end without locking and closing it.
      */
     private volatile @Nullable TransactionMemory memory;
 
@@ -123,7 +123,7 @@ public final class ReadTransaction extends Transaction {
         if (id < 0 || id >= state.meta().highWaterMark()) {
             return null;
         }
-        boolean free = database.commits().freelist().contains(id);
+        boolean free = database.commitWriter().freelist().isFreeOrPending(id);
         Pages pages = state.pages();
         if (id >= pages.readableEnd()) {
             throw pages.corrupted(id, "page beyond the end of the file");
@@ -150,16 +150,16 @@ public final class ReadTransaction extends Transaction {
      */
     public void writeTo(WritableByteChannel channel) throws IOException {
         requireOpen();
-        backup().writeTo(channel, /* offset= */ 0);
+        hotBackup().writeTo(channel, /* offset= */ 0);
     }
 
     /** Writes this version to a file, replacing its content. Durable on return. */
     public void writeTo(Disk disk, Path target) throws IOException {
         requireOpen();
-        backup().writeTo(disk, target);
+        hotBackup().writeTo(disk, target);
     }
 
-    private HotBackup backup() {
+    private HotBackup hotBackup() {
         return new HotBackup(database.pageFile(), state, /* trailer= */ null);
     }
 
@@ -179,8 +179,8 @@ public final class ReadTransaction extends Transaction {
             TransactionMemory created = new TransactionMemory(state.mapping(), owner);
             known = MEMORY.compareAndSet(this, null, created) ? created : memory;
         }
-        // Another thread may have ended the transaction before the field was set, and so left the
-        // memory open. The volatile read of "open" detects that.
+        // If another thread has ended the transaction before we set the field, that thread has not
+        // closed the new memory. The volatile read of "open" detects this case.
         if (known == null || !(boolean) OPEN.getVolatile(this)) {
             throw new DatabaseException.TransactionClosed();
         }
@@ -188,9 +188,9 @@ public final class ReadTransaction extends Transaction {
     }
 
     /**
-     * Ends the transaction. Ending it twice does nothing. If the JVM cannot invalidate its
-     * segments, because they belong to another thread or a channel is writing one, this throws and
-     * the transaction stays open.
+     * Ends the transaction. Ending it twice does nothing. This method throws and leaves the
+     * transaction open if the JVM cannot invalidate the memory segments of its keys and values.
+     * That happens if they belong to another thread, or if a channel is writing one.
      */
     @Override
     public void close() {

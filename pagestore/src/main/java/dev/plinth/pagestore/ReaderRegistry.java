@@ -41,14 +41,14 @@ final class ReaderRegistry {
 
     /**
      * A slot's first long has the id of its state. The long at this offset counts the transactions
-     * that have begun in it.
+     * that have used the slot.
      */
-    private static final int STARTS_OFFSET = 1;
+    private static final int START_COUNT_OFFSET = 1;
 
     /**
      * The long at this offset is the id of the thread that has begun the slot's transaction, or 0.
      */
-    private static final int BEGUN_BY_OFFSET = 2;
+    private static final int OWNER_THREAD_OFFSET = 2;
 
     private static final long FREE = -1;
 
@@ -68,7 +68,7 @@ final class ReaderRegistry {
 
     /**
      * Claims a slot for a reader of state {@code txid}. The caller must then read the published
-     * state again, and {@link #set} the slot if that has changed.
+     * state again, and {@link #setTxid} the slot if that has changed.
      */
     int claim(long txid) {
         Check.that(txid >= 0, "a reader of transaction %d", txid);
@@ -101,7 +101,7 @@ final class ReaderRegistry {
     }
 
     /** Moves a claimed slot to another state. */
-    void set(int slot, long txid) {
+    void setTxid(int slot, long txid) {
         SLOT.setVolatile(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, txid);
     }
 
@@ -112,19 +112,21 @@ final class ReaderRegistry {
     void begin(int slot) {
         long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
         int index = slot % SLOTS_PER_CHUNK * STRIDE;
-        SLOT.setOpaque(chunk, index + STARTS_OFFSET, chunk[index + STARTS_OFFSET] + 1);
-        SLOT.setOpaque(chunk, index + BEGUN_BY_OFFSET, Thread.currentThread().threadId());
+        SLOT.setOpaque(chunk, index + START_COUNT_OFFSET, chunk[index + START_COUNT_OFFSET] + 1);
+        SLOT.setOpaque(chunk, index + OWNER_THREAD_OFFSET, Thread.currentThread().threadId());
     }
 
-    /** Makes a claimed slot belong to no thread. */
-    void disown(int slot) {
+    void clearOwnerThread(int slot) {
         long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
-        SLOT.setOpaque(chunk, slot % SLOTS_PER_CHUNK * STRIDE + BEGUN_BY_OFFSET, 0L);
+        SLOT.setOpaque(chunk, slot % SLOTS_PER_CHUNK * STRIDE + OWNER_THREAD_OFFSET, 0L);
     }
 
-    /** Frees a slot. If the writer sees that late, it only reuses some pages later. */
+    /**
+     * Frees a slot. A release store is enough: if the writer sees it late, that only delays the
+     * reuse of some pages.
+     */
     void release(int slot) {
-        disown(slot);
+        clearOwnerThread(slot);
         SLOT.setRelease(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, FREE);
     }
 
@@ -133,20 +135,22 @@ final class ReaderRegistry {
      *
      * @return false if one is still open after {@link LockWait#SELF_WAIT_NANOS}
      */
-    boolean awaitOwn(Clock clock) {
-        if (!hasOwn()) {
+    boolean awaitThisThreadsReaders(Clock clock) {
+        if (!hasReaderOfThisThread()) {
             return true;
         }
         long start = clock.monotonicNanos();
-        awaitUntil(() -> !hasOwn() || clock.monotonicNanos() - start >= LockWait.SELF_WAIT_NANOS);
-        return !hasOwn();
+        awaitUntil(() ->
+                !hasReaderOfThisThread()
+                        || clock.monotonicNanos() - start >= LockWait.SELF_WAIT_NANOS);
+        return !hasReaderOfThisThread();
     }
 
-    private boolean hasOwn() {
+    private boolean hasReaderOfThisThread() {
         long thread = Thread.currentThread().threadId();
         for (long[] chunk : chunks) {
             for (int index = 0; index < chunk.length; index += STRIDE) {
-                if ((long) SLOT.getOpaque(chunk, index + BEGUN_BY_OFFSET) == thread) {
+                if ((long) SLOT.getOpaque(chunk, index + OWNER_THREAD_OFFSET) == thread) {
                     return true;
                 }
             }
@@ -155,11 +159,11 @@ final class ReaderRegistry {
     }
 
     /** How many transactions have begun. */
-    long starts() {
+    long startedTransactions() {
         long sum = 0;
         for (long[] chunk : chunks) {
             for (int index = 0; index < chunk.length; index += STRIDE) {
-                sum += (long) SLOT.getOpaque(chunk, index + STARTS_OFFSET);
+                sum += (long) SLOT.getOpaque(chunk, index + START_COUNT_OFFSET);
             }
         }
         return sum;
@@ -169,7 +173,7 @@ final class ReaderRegistry {
      * The ids of the states being read, in ascending order. A state with several readers appears
      * several times.
      */
-    long[] snapshots() {
+    long[] txidsInUse() {
         long[] found = new long[SLOTS_PER_CHUNK];
         int count = 0;
         for (long[] chunk : chunks) {
@@ -189,20 +193,21 @@ final class ReaderRegistry {
     }
 
     /**
-     * Returns the ids of the states being read, as {@link #snapshots()} does. It also misses no
-     * reader that begins on the <em>durable state</em>, which is that of the last checkpoint and
-     * older than the newest one. The durable state has a slot of its own until a checkpoint
-     * replaces it. A single scan could pass a new reader's slot before it is claimed, and reach the
-     * durable state's slot after it is released, and so miss both. So the scan starts over if the
+     * Like {@link #txidsInUse()}, but also safe for readers that begin on the <em>durable
+     * state</em> (that of the last checkpoint) instead of the newest one.
+     *
+     * <p>The durable state has a slot of its own until a checkpoint replaces it. A single scan
+     * could miss that state: it reads a free slot, a new reader claims that slot, and a checkpoint
+     * releases the state's own slot before the scan gets there. So the scan starts over if the
      * durable state has changed meanwhile.
      *
      * @param durable returns a token for the durable state, which each checkpoint replaces
      */
     @SuppressWarnings("ReferenceEquality") // an equal state has another slot
-    long[] snapshots(Supplier<? extends @Nullable Object> durable) {
+    long[] txidsInUse(Supplier<? extends @Nullable Object> durable) {
         while (true) {
             Object before = durable.get();
-            long[] found = snapshots();
+            long[] found = txidsInUse();
             if (before == durable.get()) {
                 return found;
             }
@@ -210,11 +215,11 @@ final class ReaderRegistry {
     }
 
     int count() {
-        return snapshots().length;
+        return txidsInUse().length;
     }
 
     /** Waits until no slot is taken. The caller must make sure that all readers end. */
-    void awaitNone() {
+    void awaitNoReaders() {
         awaitUntil(() -> count() == 0);
     }
 

@@ -45,7 +45,7 @@ final class RunReader implements AutoCloseable {
 
     private long firstPage;
     private long pageCount;
-    private long readBytes;
+    private long totalBytesRead;
 
     private MemorySegment bytes;
     private long offset;
@@ -68,45 +68,46 @@ final class RunReader implements AutoCloseable {
     /**
      * Reads and checks a branch or leaf.
      *
-     * @param ahead how many pages, beginning with this one, to read at once; 1 for just this one
-     * @throws DatabaseException.Corrupted if the content is not what the state should have there
+     * @param readAheadPages how many pages, beginning with this one, to read at once; 1 for just
+     *     this one
+     * @throws DatabaseException.Corrupted if the page is not a valid branch or leaf
      */
-    void load(long page, long ahead) throws IOException {
+    void load(long page, long readAheadPages) throws IOException {
         rules.requireReadable(page);
-        if (!holds(page, 1)) {
-            fetch(page, Math.min(ahead, rules.readableEnd() - page));
+        if (!windowContains(page, 1)) {
+            fetch(page, Math.min(readAheadPages, rules.readableEnd() - page));
         }
         bytes = window;
         offset = (page - firstPage) * pageSize;
-        rules.requireRun(bytes, offset, page);
-        long length = PageHeader.overflow(bytes, offset) + 1;
-        if (length * pageSize > RUN_BYTES_MAX) {
-            readThrough(page, length);
+        rules.requireValidHeader(bytes, offset, page);
+        long runPages = PageHeader.overflow(bytes, offset) + 1;
+        if (runPages * pageSize > RUN_BYTES_MAX) {
+            readAndDiscard(page, runPages);
             bytes = pages.map();
             offset = page * pageSize;
-        } else if (!holds(page, length)) {
-            fetch(page, length);
+        } else if (!windowContains(page, runPages)) {
+            fetch(page, runPages);
             bytes = window;
             offset = 0;
         }
         rules.requireTreePage(bytes, offset, page);
     }
 
-    private boolean holds(long page, long length) {
-        return page >= firstPage && page + length <= firstPage + pageCount;
+    private boolean windowContains(long page, long runPages) {
+        return page >= firstPage && page + runPages <= firstPage + pageCount;
     }
 
-    private void fetch(long page, long wanted) throws IOException {
-        long length = Math.max(1, wanted) * pageSize;
-        if (length > window.byteSize()) {
+    private void fetch(long page, long wantedPages) throws IOException {
+        long wantedBytes = Math.max(1, wantedPages) * pageSize;
+        if (wantedBytes > window.byteSize()) {
             arena.close();
             arena = Arena.ofConfined();
-            window = arena.allocate(length, alignment);
+            window = arena.allocate(wantedBytes, alignment);
         }
         pageCount = 0;
         firstPage = page;
-        long read = file.pread(window.asSlice(0, length), page * pageSize);
-        readBytes += read;
+        long read = file.pread(window.asSlice(0, wantedBytes), page * pageSize);
+        totalBytesRead += read;
         pageCount = read / pageSize;
         if (pageCount == 0) {
             throw pages.corrupted(page, "page beyond the end of the file");
@@ -116,9 +117,9 @@ final class RunReader implements AutoCloseable {
     /**
      * Reads a huge run piece by piece and keeps nothing, only to see that the device can read it.
      */
-    private void readThrough(long page, long length) throws IOException {
-        for (long done = 0; done < length; done += pageCount) {
-            fetch(page + done, Math.min(windowPages(), length - done));
+    private void readAndDiscard(long page, long runPages) throws IOException {
+        for (long done = 0; done < runPages; done += pageCount) {
+            fetch(page + done, Math.min(windowPages(), runPages - done));
         }
         pageCount = 0;
     }
@@ -132,9 +133,8 @@ final class RunReader implements AutoCloseable {
         return offset;
     }
 
-    /** Number of bytes read so far. */
-    long readBytes() {
-        return readBytes;
+    long totalBytesRead() {
+        return totalBytesRead;
     }
 
     @Override

@@ -17,7 +17,7 @@ public final class Scan implements AutoCloseable {
 
     /** Creates a cursor for this scan, which has no position yet. */
     public Cursor cursor(Bucket bucket) {
-        return new Cursor(bucket, windowFor(bucket), /* used= */ null);
+        return new Cursor(bucket, windowFor(bucket), /* usedPages= */ null);
     }
 
     /** Creates a cursor for this scan that adds each page that it enters to {@code used}. */
@@ -34,7 +34,7 @@ public final class Scan implements AutoCloseable {
     }
 
     /**
-     * Drops the remaining pages that this scan has loaded from the page cache. Calling it is
+     * Evicts from the page cache the remaining pages that this scan has loaded. Calling it is
      * optional. The database must still be open.
      */
     @Override

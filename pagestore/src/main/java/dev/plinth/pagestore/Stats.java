@@ -11,8 +11,9 @@ package dev.plinth.pagestore;
  * @param pendingPages pages that can be reused once readers or a checkpoint allow it
  * @param freelistBytes size of the list of free pages when stored
  * @param openReadTransactions number of open read transactions
- * @param oldestReader the transaction id of the oldest version that a read transaction sees or the
- *     last checkpoint has made durable; that of the current version if there is neither
+ * @param oldestReader the transaction id of the oldest version that is still needed, either by a
+ *     read transaction or as the last checkpoint. If neither exists, this is the id of the current
+ *     version
  * @param startedReadTransactions number of read transactions since the start
  * @param writes totals of all write transactions
  */

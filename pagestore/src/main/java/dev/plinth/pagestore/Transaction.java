@@ -42,7 +42,7 @@ public abstract sealed class Transaction implements AutoCloseable
     @Override
     public abstract void close();
 
-    /** Makes the slices of the file that become invalid when this transaction ends. */
+    /** Returns the source of this transaction's file slices, which become invalid when it ends. */
     abstract TransactionMemory memory();
 
     /** The committed pages that the transaction reads. */

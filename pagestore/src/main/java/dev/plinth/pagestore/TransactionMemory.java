@@ -16,15 +16,15 @@ final class TransactionMemory {
     private final Mapping mapping;
     private final @Nullable Thread owner;
     private @Nullable Arena scope;
-    private volatile @Nullable MemorySegment bytes;
+    private volatile @Nullable MemorySegment scopedMapping;
     private boolean closed;
 
     /**
      * Creates the memory of one transaction.
      *
-     * @param owner the thread that will end the transaction, if that is known. If it asks for the
-     *     first slice, the scope is confined to it. Closing a confined scope is free; closing a
-     *     shared one takes a handshake with all threads
+     * @param owner the thread that will end the transaction, if that is known. If the owner asks
+     *     for the first slice, the scope is a confined arena, which costs nothing to close.
+     *     Otherwise it is a shared arena, whose closing takes a handshake with all threads
      */
     TransactionMemory(Mapping mapping, @Nullable Thread owner) {
         this.mapping = mapping;
@@ -32,7 +32,7 @@ final class TransactionMemory {
     }
 
     MemorySegment slice(long offset, long length) {
-        MemorySegment known = bytes;
+        MemorySegment known = scopedMapping;
         return (known != null ? known : openScope()).asSlice(offset, length);
     }
 
@@ -43,13 +43,13 @@ final class TransactionMemory {
         if (closed) {
             throw new DatabaseException.TransactionClosed();
         }
-        MemorySegment known = bytes;
+        MemorySegment known = scopedMapping;
         if (known == null) {
             Arena arena =
                     Thread.currentThread().equals(owner) ? Arena.ofConfined() : Arena.ofShared();
             known = mapping.segment(arena);
             scope = arena;
-            bytes = known;
+            scopedMapping = known;
         }
         return known;
     }

@@ -20,18 +20,19 @@ import org.jspecify.annotations.Nullable;
  */
 public final class UsedPages {
     /**
-     * Up to this many pages are always checked again. That takes about as long as asking the kernel
-     * whether the device has been read meanwhile.
+     * Up to this many pages are always checked again. For more pages, it is cheaper to ask the
+     * kernel first whether it has read from the device at all.
      */
-    private static final int FEW_PAGES = 8;
+    private static final int ALWAYS_RECHECKED_PAGES_MAX = 8;
 
     private static final int[] EMPTY = {};
 
     private @Nullable Transaction transaction;
 
     /**
-     * The count of reads from the device at a time before the pages were checked. If it is still
-     * the same, no page has been loaded again.
+     * The count of reads from the device at a moment before the pages were first checked: when the
+     * file's earlier checks last expired. If the count has not changed since, the kernel has loaded
+     * no page again.
      */
     private long deviceReadsBefore;
 
@@ -66,15 +67,18 @@ public final class UsedPages {
         return lastListener;
     }
 
-    /** Ties this list to a transaction. Returns false instead if its pages have no checksums. */
+    /**
+     * Binds this object to a transaction, and returns true. If the database has no checksums, it
+     * only returns false.
+     */
     private boolean bindIfChecksummed(Transaction reading) {
         PageFile file = reading.database().pageFile();
-        if (file.sums().isEmpty()) {
+        if (file.checksums().isEmpty()) {
             return false;
         }
         if (transaction == null) {
             transaction = reading;
-            deviceReadsBefore = file.readsAtExpiry();
+            deviceReadsBefore = file.deviceReadsAtExpiry();
         } else if (!transaction.equals(reading)) {
             throw new IllegalArgumentException("the used pages belong to another transaction");
         }
@@ -104,7 +108,7 @@ public final class UsedPages {
      */
     public void recheck() {
         int end = size;
-        boolean areFew = pageCount <= FEW_PAGES;
+        boolean areFew = pageCount <= ALWAYS_RECHECKED_PAGES_MAX;
         size = 0;
         pageCount = 0;
         if (transaction == null || end == 0) {

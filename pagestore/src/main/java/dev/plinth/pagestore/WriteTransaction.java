@@ -47,7 +47,7 @@ import java.util.List;
  * transaction.
  */
 public final class WriteTransaction extends Transaction {
-    private enum State {
+    private enum Phase {
         OPEN,
         COMMITTED,
         ROLLED_BACK
@@ -66,13 +66,13 @@ public final class WriteTransaction extends Transaction {
     /** The number of pages of the new state, including free ones. */
     private long highWaterMark;
 
-    private long mark;
-    private volatile State state = State.OPEN;
-    private boolean managed;
+    private long sideFileMark;
+    private volatile Phase phase = Phase.OPEN;
+    private boolean isInsideUpdate;
     private boolean preferLowest;
 
     /**
-     * With {@link #trimmedEnd}, the range of free pages that {@link #trimAndPreferLowest} has
+     * {@code [trimmedStart, trimmedEnd)} are the free pages that {@link #trimAndPreferLowest} has
      * released from the end of the state. Both are 0 if it was not called.
      */
     private long trimmedStart;
@@ -85,10 +85,12 @@ public final class WriteTransaction extends Transaction {
         super(database);
         this.base = base;
         this.txid = txid;
-        this.mark = base.mark();
+        this.sideFileMark = base.mark();
         this.highWaterMark = base.meta().highWaterMark();
-        CommitWriter commits = database.commits();
-        this.space = new NodeSpace(base.pages(), commits.arena(), counters, commits.followsBbolt());
+        CommitWriter commits = database.commitWriter();
+        this.space =
+                new NodeSpace(
+                        base.pages(), commits.arena(), counters, commits.matchesBboltLayout());
         this.rootTree =
                 BucketTree.at(base.pages(), space, base.meta().root(), base.meta().rootSequence());
         this.memory = new TransactionMemory(base.mapping(), /* owner= */ null);
@@ -107,7 +109,7 @@ public final class WriteTransaction extends Transaction {
 
     @Override
     public boolean isOpen() {
-        return state == State.OPEN;
+        return phase == Phase.OPEN;
     }
 
     @Override
@@ -132,14 +134,14 @@ public final class WriteTransaction extends Transaction {
     }
 
     /**
-     * Inserts or replaces a value in a bucket of this transaction, under any key. It makes fewer
-     * copies than {@code Bucket.put}: the value stays in its source until the commit, and must not
-     * change until then.
+     * Inserts or replaces a value in a bucket of this transaction. Despite the name, the key need
+     * not be the last one. It makes fewer copies than {@code Bucket.put}: the value stays in its
+     * source until the commit, and must not change until then.
      *
-     * @param number which of the source's values it is
+     * @param valueIndex which of the source's values it is
      * @throws DatabaseException for the same keys and values as {@link Bucket#put(byte[], byte[])}
      */
-    public void append(Bucket bucket, byte[] key, ValueSource source, int number) {
+    public void append(Bucket bucket, byte[] key, ValueSource source, int valueIndex) {
         requireOpen();
         if (!equals(bucket.transaction())) {
             throw new IllegalArgumentException("the bucket belongs to another transaction");
@@ -150,10 +152,10 @@ public final class WriteTransaction extends Transaction {
         if (key.length > Bucket.KEY_BYTES_MAX) {
             throw new DatabaseException.KeyTooLarge();
         }
-        if (source.length(number) > Bucket.VALUE_BYTES_MAX) {
+        if (source.length(valueIndex) > Bucket.VALUE_BYTES_MAX) {
             throw new DatabaseException.ValueTooLarge();
         }
-        bucket.tree().append(key, source, number);
+        bucket.tree().putFromSource(key, source, valueIndex);
     }
 
     /** Runs an action after a successful commit, without holding any locks. */
@@ -163,17 +165,18 @@ public final class WriteTransaction extends Transaction {
     }
 
     /**
-     * Ties this and all later states to the caller's {@link Database#sideFile}. The mark is the
-     * hash that identifies the records of that file. It is only stored if the database saves
-     * checksums, and is lost when any other program changes the file.
+     * Ties this and all later states to the caller's {@link Database#sideFile}, a file of extra
+     * records next to the database. The mark is the hash that identifies those records. It is only
+     * stored if the database saves checksums, and is lost when any other program changes the
+     * database file.
      */
     public void setMark(long newMark) {
         requireOpen();
-        mark = newMark;
+        sideFileMark = newMark;
     }
 
     long mark() {
-        return mark;
+        return sideFileMark;
     }
 
     /** The transaction's activity so far. */
@@ -202,7 +205,7 @@ public final class WriteTransaction extends Transaction {
      * Copies a key to a reused array, because searches take arrays. The array may be longer than
      * the key.
      */
-    byte[] scratch(MemorySegment key) {
+    byte[] copyToScratch(MemorySegment key) {
         long size = key.byteSize();
         if (size > Bucket.KEY_BYTES_MAX) {
             throw new DatabaseException.KeyTooLarge();
@@ -222,7 +225,7 @@ public final class WriteTransaction extends Transaction {
      */
     long trimAndPreferLowest() {
         preferLowest = true;
-        long newEnd = database.commits().freelist().trim(highWaterMark);
+        long newEnd = database.commitWriter().freelist().trim(highWaterMark);
         long trimmed = highWaterMark - newEnd;
         highWaterMark = newEnd;
         trimmedStart = newEnd;
@@ -235,12 +238,12 @@ public final class WriteTransaction extends Transaction {
     }
 
     /** From now on, only {@link Database#update} may commit or roll back. */
-    void manage() {
-        managed = true;
+    void enterUpdate() {
+        isInsideUpdate = true;
     }
 
-    void unmanage() {
-        managed = false;
+    void leaveUpdate() {
+        isInsideUpdate = false;
     }
 
     // ---------------------------------------------------------------- end
@@ -255,7 +258,7 @@ public final class WriteTransaction extends Transaction {
      */
     public void commit() {
         requireOpen();
-        if (managed) {
+        if (isInsideUpdate) {
             throw new IllegalStateException("managed tx commit not allowed");
         }
         database.beginCommit();
@@ -263,39 +266,39 @@ public final class WriteTransaction extends Transaction {
         try {
             meta = preparePages();
         } catch (RuntimeException | Error e) {
-            end(State.ROLLED_BACK);
+            end(Phase.ROLLED_BACK);
             throw e;
         }
         try {
-            long start = database.commits().nanos();
+            long start = database.commitWriter().nowNanos();
             database.persist(this, meta);
             if (meta.isFreelistPersisted()) {
-                database.commits().freelist().listCommitted();
+                database.commitWriter().freelist().onStoredListCommitted();
             }
-            counters.writeNanos += database.commits().nanos() - start;
+            counters.writeNanos += database.commitWriter().nowNanos() - start;
         } catch (IOException e) {
             DatabaseException failure = database.fail("commit", e);
-            end(State.ROLLED_BACK);
+            end(Phase.ROLLED_BACK);
             throw failure;
         } catch (RuntimeException | Error e) {
             database.fail(e);
-            end(State.ROLLED_BACK);
+            end(Phase.ROLLED_BACK);
             throw e;
         }
-        end(State.COMMITTED);
+        end(Phase.COMMITTED);
         afterCommit.forEach(Runnable::run);
     }
 
     /** Steps 1 and 2: puts all pages of the new state into the commit buffer. */
     private Meta preparePages() {
-        long start = database.commits().nanos();
+        long start = database.commitWriter().nowNanos();
         rootTree.rebalance(sink);
-        long rebalanced = database.commits().nanos();
-        counters.rebalanceNanos += rebalanced - start;
+        long rebalanceEndNanos = database.commitWriter().nowNanos();
+        counters.rebalanceNanos += rebalanceEndNanos - start;
         if (preferLowest) {
-            database.commits().freelist().preferLowest();
+            database.commitWriter().freelist().preferLowest();
         } else {
-            database.commits().prepare(rootTree.estimatePages(), highWaterMark);
+            database.commitWriter().prepare(rootTree.estimatePages(), highWaterMark);
         }
         try {
             rootTree.spill(sink);
@@ -304,7 +307,7 @@ public final class WriteTransaction extends Transaction {
             // instead.
             recheckCopiedPages();
         }
-        counters.spillNanos += database.commits().nanos() - rebalanced;
+        counters.spillNanos += database.commitWriter().nowNanos() - rebalanceEndNanos;
         long freelistPage = prepareFreelist();
         Meta meta =
                 new Meta(
@@ -340,18 +343,18 @@ public final class WriteTransaction extends Transaction {
     private long prepareFreelist() {
         long old = base.meta().freelist();
         if (old != Meta.NO_FREELIST) {
-            long offset = base.pages().validateRun(old);
+            long offset = base.pages().validateRunHeader(old);
             sink.free(old, base.pages().runLength(offset));
         }
-        if (!database.commits().persistsFreelist()) {
+        if (!database.commitWriter().persistsFreelist()) {
             return Meta.NO_FREELIST;
         }
-        Freelist freelist = database.commits().freelist();
+        Freelist freelist = database.commitWriter().freelist();
         int pageSize = base.meta().pageSize();
         long countMax = freelist.freeCount() + freelist.pendingCount();
-        long pages = freelist.listPages(FreelistPage.pagesFor(countMax, pageSize));
-        long first = sink.allocateForList(pages);
-        freelist.writeList(first, pages, pageSize, sink::listPiece);
+        long pages = freelist.pagesForStoredList(FreelistPage.pagesFor(countMax, pageSize));
+        long first = sink.allocateForFreelist(pages);
+        freelist.writeStoredList(first, pages, pageSize, sink::addFreelistPages);
         return first;
     }
 
@@ -381,11 +384,11 @@ public final class WriteTransaction extends Transaction {
 
     /** Ends the transaction without any effect. Ending it twice does nothing. */
     public void rollback() {
-        if (managed) {
+        if (isInsideUpdate) {
             throw new IllegalStateException("managed tx rollback not allowed");
         }
         if (isOpen()) {
-            end(State.ROLLED_BACK);
+            end(Phase.ROLLED_BACK);
         }
     }
 
@@ -395,10 +398,10 @@ public final class WriteTransaction extends Transaction {
         rollback();
     }
 
-    private void end(State outcome) {
-        state = outcome;
-        if (outcome == State.ROLLED_BACK) {
-            sink.giveBack();
+    private void end(Phase outcome) {
+        phase = outcome;
+        if (outcome == Phase.ROLLED_BACK) {
+            sink.undoAllocations();
         }
         memory.close();
         database.endWrite(counters);
@@ -406,52 +409,56 @@ public final class WriteTransaction extends Transaction {
 
     /**
      * Allocates pages for the commit and collects their content. A <em>run</em> is a number of
-     * adjacent pages, and "the list" is the stored list of free pages.
+     * adjacent pages.
      */
     private final class CommitSink implements PageSink {
-        private final CommitBuffer buffer = database.commits().commitBuffer();
-        private long listFirst;
-        private long listPages;
+        private final CommitBuffer buffer = database.commitWriter().commitBuffer();
+        private long freelistFirstPage;
+        private long freelistPageCount;
 
         @Override
         public long allocate(long pages) {
             long first =
-                    completeAllocation(database.commits().freelist().allocate(txid, pages), pages);
+                    completeAllocation(
+                            database.commitWriter().freelist().allocate(txid, pages), pages);
             buffer.add(first, pages);
             return first;
         }
 
-        long allocateForList(long pages) {
-            buffer.treeEnds();
-            listFirst =
+        long allocateForFreelist(long pages) {
+            buffer.markEndOfTree();
+            freelistFirstPage =
                     completeAllocation(
-                            database.commits().freelist().allocateForList(txid, pages), pages);
-            listPages = pages;
-            database.commits().freelist().setAsideForList(listFirst, pages);
-            return listFirst;
+                            database.commitWriter().freelist().allocateForStoredList(txid, pages),
+                            pages);
+            freelistPageCount = pages;
+            database.commitWriter().freelist().reserveForStoredList(freelistFirstPage, pages);
+            return freelistFirstPage;
         }
 
         /**
-         * Adds some pages of the list to the commit buffer, and returns their memory to be filled.
+         * Adds some pages of the stored free list to the commit buffer, and returns their memory to
+         * be filled.
          */
-        MemorySegment listPiece(long page, long pages) {
+        MemorySegment addFreelistPages(long page, long pages) {
             buffer.add(page, pages);
-            return buffer.segment().asSlice(buffer.offset(), pages * base.meta().pageSize());
+            return buffer.lastRunSegment()
+                    .asSlice(buffer.lastRunOffset(), pages * base.meta().pageSize());
         }
 
         /**
          * Completes an allocation, and returns its first page.
          *
-         * @param free the first page that the free list has given; 0 if it had none, so that the
-         *     file must grow
+         * @param firstFreePage the first page that the free list has given; 0 if it had none, so
+         *     that the file must grow
          */
-        private long completeAllocation(long free, long pages) {
-            long first = free;
+        private long completeAllocation(long firstFreePage, long pages) {
+            long first = firstFreePage;
             if (first == 0) {
-                database.pageFile().reserve(highWaterMark + pages);
+                database.pageFile().prepareGrowth(highWaterMark + pages);
                 first = highWaterMark;
                 highWaterMark += pages;
-                database.commits().freelist().recordGrowth(txid, first);
+                database.commitWriter().freelist().recordGrowth(txid, first);
             }
             counters.pageCount += pages;
             counters.pageBytes += pages * base.meta().pageSize();
@@ -460,12 +467,12 @@ public final class WriteTransaction extends Transaction {
 
         @Override
         public MemorySegment buffer() {
-            return buffer.segment();
+            return buffer.lastRunSegment();
         }
 
         @Override
         public long bufferOffset() {
-            return buffer.offset();
+            return buffer.lastRunOffset();
         }
 
         @Override
@@ -475,35 +482,37 @@ public final class WriteTransaction extends Transaction {
                 throw base.pages().corrupted(page, "run extends past the pages of the tree");
             }
             for (long each = page; each < page + pages; each++) {
-                if (database.commits().freelist().contains(each)) {
+                if (database.commitWriter().freelist().isFreeOrPending(each)) {
                     // Either the free list contains a page of the tree, or two places point to this
                     // page.
                     throw base.pages().corrupted(each, "page " + each + " already freed");
                 }
             }
-            database.commits().freelist().free(txid, page, pages);
-            buffer.free(page, pages);
+            database.commitWriter().freelist().free(txid, page, pages);
+            buffer.recordFreed(page, pages);
         }
 
         /** Undoes allocations and frees. */
-        void giveBack() {
-            database.commits().freelist().rollback(txid);
+        void undoAllocations() {
+            database.commitWriter().freelist().rollback(txid);
             for (int run = 0; run < buffer.treeRunCount(); run++) {
-                giveBack(buffer.page(run), buffer.runLength(run));
+                giveBack(buffer.firstPageOf(run), buffer.runLength(run));
             }
-            if (listPages > 0) {
-                giveBack(listFirst, listPages);
+            if (freelistPageCount > 0) {
+                giveBack(freelistFirstPage, freelistPageCount);
             }
             if (trimmedEnd > trimmedStart) {
-                database.commits().freelist().giveBack(trimmedStart, trimmedEnd - trimmedStart);
+                database.commitWriter()
+                        .freelist()
+                        .giveBack(trimmedStart, trimmedEnd - trimmedStart);
             }
         }
 
         /** Returns a run to the free list, unless it came from growing the file. */
         private void giveBack(long first, long pages) {
-            long end = trimmedEnd == 0 ? base.meta().highWaterMark() : trimmedStart;
-            if (first < end) {
-                database.commits().freelist().giveBack(first, pages);
+            long endBeforeGrowth = trimmedEnd == 0 ? base.meta().highWaterMark() : trimmedStart;
+            if (first < endBeforeGrowth) {
+                database.commitWriter().freelist().giveBack(first, pages);
             }
         }
     }

@@ -12,7 +12,7 @@ class ReaderRegistryTest {
         ReaderRegistry readers = new ReaderRegistry();
         AtomicInteger calls = new AtomicInteger();
         long[] found =
-                readers.snapshots(() -> {
+                readers.txidsInUse(() -> {
                     if (calls.incrementAndGet() == 1) {
                         return "old";
                     }

@@ -182,7 +182,7 @@ class VectorReadTest {
             for (JsonElement range : vector.getAsJsonObject("freePages").getAsJsonArray("ranges")) {
                 ranges.add(range.toString());
             }
-            assertThat(ranges(database.commits().freelist().freePages())).isEqualTo(ranges);
+            assertThat(ranges(database.commitWriter().freelist().freePages())).isEqualTo(ranges);
         }
     }
 

@@ -97,11 +97,11 @@ public final class Bytes {
 
     @Override
     public int hashCode() {
-        int h = 1;
+        int hash = 1;
         for (int i = offset; i < offset + length; i++) {
-            h = 31 * h + array[i];
+            hash = 31 * hash + array[i];
         }
-        return h;
+        return hash;
     }
 
     @Override

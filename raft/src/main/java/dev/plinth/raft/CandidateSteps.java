@@ -11,30 +11,30 @@ final class CandidateSteps {
         this.raft = raft;
     }
 
-    void step(Message m) throws RaftException {
-        switch (m.type()) {
+    void step(Message message) throws RaftException {
+        switch (message.type()) {
             case PROP -> {
-                raft.out.info("%x no leader at term %d; dropping proposal", raft.id, raft.term);
-                raft.config.metrics().proposalsDropped(m.entries().size());
+                raft.logger.info("%x no leader at term %d; dropping proposal", raft.id, raft.term);
+                raft.config.metrics().proposalsDropped(message.entries().size());
                 throw new RaftException(RaftException.Reason.PROPOSAL_DROPPED);
             }
             case APP -> {
-                raft.becomeFollower(m.term(), m.from());
-                FollowerSteps.handleAppend(raft, m);
+                raft.becomeFollower(message.term(), message.from());
+                FollowerSteps.handleAppend(raft, message);
             }
             case HEARTBEAT -> {
-                raft.becomeFollower(m.term(), m.from());
-                FollowerSteps.handleHeartbeat(raft, m);
+                raft.becomeFollower(message.term(), message.from());
+                FollowerSteps.handleHeartbeat(raft, message);
             }
             case SNAP -> {
-                raft.becomeFollower(m.term(), m.from());
-                FollowerSteps.handleSnapshot(raft, m);
+                raft.becomeFollower(message.term(), message.from());
+                FollowerSteps.handleSnapshot(raft, message);
             }
-            case VOTE_RESP, PRE_VOTE_RESP -> takeVote(m);
+            case VOTE_RESP, PRE_VOTE_RESP -> handleVoteResponse(message);
             case TIMEOUT_NOW ->
-                    raft.out.debug(
+                    raft.logger.debug(
                             "%x [term %d state %s] ignored MsgTimeoutNow from %x",
-                            raft.id, raft.term, raft.role, m.from());
+                            raft.id, raft.term, raft.role, message.from());
             default -> {}
         }
     }
@@ -49,26 +49,26 @@ final class CandidateSteps {
      * quorum. Otherwise, it could forget the term in a crash, win it a second time, and write other
      * entries at the same indexes. etcd does not wait for the member's own vote.
      */
-    private void takeVote(Message m) {
+    private void handleVoteResponse(Message message) {
         boolean preVote = raft.role == Role.PRE_CANDIDATE;
-        if (m.type() != (preVote ? MessageType.PRE_VOTE_RESP : MessageType.VOTE_RESP)) {
+        if (message.type() != (preVote ? MessageType.PRE_VOTE_RESP : MessageType.VOTE_RESP)) {
             return;
         }
-        raft.out.info(
-                m.reject()
+        raft.logger.info(
+                message.reject()
                         ? "%x received %s rejection from %x at term %d"
                         : "%x received %s from %x at term %d",
                 raft.id,
-                m.type(),
-                m.from(),
+                message.type(),
+                message.from(),
                 raft.term);
         ProgressTracker tracker = raft.tracker;
-        tracker.recordVote(m.from(), !m.reject());
-        raft.out.info(
+        tracker.recordVote(message.from(), !message.reject());
+        raft.logger.info(
                 "%x has received %d %s votes and %d vote rejections",
                 raft.id,
                 tracker.countVotes(/* granted= */ true),
-                m.type(),
+                message.type(),
                 tracker.countVotes(/* granted= */ false));
         switch (tracker.voteResult()) {
             case WON -> {
@@ -76,7 +76,7 @@ final class CandidateSteps {
                     raft.elections.campaign(CampaignKind.ELECTION);
                 } else if (tracker.hasVoted(raft.id)) {
                     raft.becomeLeader();
-                    raft.leader().broadcastAppend();
+                    raft.leaderSteps().broadcastAppend();
                 }
             }
             // The term stays. A rejection with a higher term does not get here: Raft.step has

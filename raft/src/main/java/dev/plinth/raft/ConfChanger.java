@@ -71,17 +71,17 @@ final class ConfChanger {
         }
         return change.entersJoint()
                 ? enterJoint(change.leavesAutomatically(), change.changes())
-                : simple(change.changes());
+                : applySimple(change.changes());
     }
 
     /** Changes at most one voter, without a joint configuration. */
-    Result simple(List<ConfChangeV2.Single> changes) throws Refused {
+    Result applySimple(List<ConfChangeV2.Single> changes) throws Refused {
         if (isJoint()) {
             throw new Refused("can't apply simple config change in joint config");
         }
         IdSet before = incoming;
         applyToIncoming(changes);
-        if (before.symmetricDifference(incoming) > 1) {
+        if (before.symmetricDifferenceSize(incoming) > 1) {
             throw new Refused("more than one voter changed without entering joint config");
         }
         return result();
@@ -110,7 +110,7 @@ final class ConfChanger {
         for (int i = 0; i < learnersNext.size(); i++) {
             long id = learnersNext.get(i);
             learners = learners.with(id);
-            tracked(id).setLearner(true);
+            requireProgress(id).setLearner(true);
         }
         learnersNext = IdSet.EMPTY;
         for (int i = 0; i < outgoing.size(); i++) {
@@ -142,16 +142,16 @@ final class ConfChanger {
         addAll(changes, ConfChangeType.ADD_LEARNER_NODE, state.learnersNext());
 
         boolean joint = !state.votersOutgoing().isEmpty();
-        List<ConfChangeV2.Single> oneByOne = new ArrayList<>(changes);
+        List<ConfChangeV2.Single> simpleChanges = new ArrayList<>(changes);
         if (joint) {
-            oneByOne.clear();
-            addAll(oneByOne, ConfChangeType.ADD_NODE, state.votersOutgoing());
+            simpleChanges.clear();
+            addAll(simpleChanges, ConfChangeType.ADD_NODE, state.votersOutgoing());
         }
         Result result = new Result(TrackedConfig.EMPTY, new ProgressMap());
-        for (ConfChangeV2.Single change : oneByOne) {
+        for (ConfChangeV2.Single change : simpleChanges) {
             result =
                     startingFrom(result, lastIndex, inflightMessagesMax, inflightBytesMax)
-                            .simple(List.of(change));
+                            .applySimple(List.of(change));
         }
         return joint
                 ? startingFrom(result, lastIndex, inflightMessagesMax, inflightBytesMax)
@@ -196,11 +196,11 @@ final class ConfChanger {
     }
 
     private void makeVoter(long id) {
-        Progress p = progress.get(id);
-        if (p == null) {
-            track(id, /* learner= */ false);
+        Progress peerProgress = progress.get(id);
+        if (peerProgress == null) {
+            addProgress(id, /* learner= */ false);
         } else {
-            p.setLearner(false);
+            peerProgress.setLearner(false);
         }
         learners = learners.without(id);
         learnersNext = learnersNext.without(id);
@@ -212,13 +212,13 @@ final class ConfChanger {
      * configuration ends.
      */
     private void makeLearner(long id) {
-        Progress p = progress.get(id);
-        if (p == null) {
-            track(id, /* learner= */ true);
+        Progress peerProgress = progress.get(id);
+        if (peerProgress == null) {
+            addProgress(id, /* learner= */ true);
             learners = learners.with(id);
             return;
         }
-        if (p.isLearner()) {
+        if (peerProgress.isLearner()) {
             return;
         }
         incoming = incoming.without(id);
@@ -227,7 +227,7 @@ final class ConfChanger {
         if (outgoing.contains(id)) {
             learnersNext = learnersNext.with(id);
         } else {
-            p.setLearner(true);
+            peerProgress.setLearner(true);
             learners = learners.with(id);
         }
     }
@@ -249,15 +249,15 @@ final class ConfChanger {
      * right afterwards does not depose the leader. Its next index is at least 1, because it must be
      * above the match index of 0.
      */
-    private void track(long id, boolean learner) {
-        Progress p =
+    private void addProgress(long id, boolean learner) {
+        Progress peerProgress =
                 new Progress(
                         /* match= */ 0,
                         U64.max(lastIndex, 1),
                         learner,
                         new Inflights(inflightMessagesMax, inflightBytesMax));
-        p.setRecentActive(true);
-        progress.put(id, p);
+        peerProgress.setRecentActive(true);
+        progress.put(id, peerProgress);
     }
 
     private Result result() throws Refused {
@@ -269,12 +269,12 @@ final class ConfChanger {
     }
 
     /** Returns a member's progress, and throws if it has none. */
-    private Progress tracked(long id) throws Refused {
-        Progress p = progress.get(id);
-        if (p == null) {
+    private Progress requireProgress(long id) throws Refused {
+        Progress peerProgress = progress.get(id);
+        if (peerProgress == null) {
             throw new Refused("no progress for " + U64.text(id));
         }
-        return p;
+        return peerProgress;
     }
 
     /**
@@ -282,15 +282,15 @@ final class ConfChanger {
      * Voters[0] is the incoming half and Voters[1] the outgoing one.
      */
     private void checkInvariants(boolean leavesAutomatically) throws Refused {
-        checkTracked(incoming);
-        checkTracked(outgoing);
-        checkTracked(learners);
-        checkTracked(learnersNext);
+        checkAllHaveProgress(incoming);
+        checkAllHaveProgress(outgoing);
+        checkAllHaveProgress(learners);
+        checkAllHaveProgress(learnersNext);
         for (int i = 0; i < learnersNext.size(); i++) {
             long id = learnersNext.get(i);
             check(outgoing.contains(id), id, " is in LearnersNext, but not Voters[1]");
             check(
-                    !tracked(id).isLearner(),
+                    !requireProgress(id).isLearner(),
                     id,
                     " is in LearnersNext, but is already marked as learner");
         }
@@ -298,7 +298,10 @@ final class ConfChanger {
             long id = learners.get(i);
             check(!outgoing.contains(id), id, " is in Learners and Voters[1]");
             check(!incoming.contains(id), id, " is in Learners and Voters[0]");
-            check(tracked(id).isLearner(), id, " is in Learners, but is not marked as learner");
+            check(
+                    requireProgress(id).isLearner(),
+                    id,
+                    " is in Learners, but is not marked as learner");
         }
         if (!isJoint()) {
             if (!learnersNext.isEmpty()) {
@@ -310,9 +313,9 @@ final class ConfChanger {
         }
     }
 
-    private void checkTracked(IdSet ids) throws Refused {
+    private void checkAllHaveProgress(IdSet ids) throws Refused {
         for (int i = 0; i < ids.size(); i++) {
-            tracked(ids.get(i));
+            requireProgress(ids.get(i));
         }
     }
 

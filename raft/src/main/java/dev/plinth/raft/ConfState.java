@@ -137,10 +137,10 @@ public record ConfState(
         boolean autoLeavePresent = false;
         while (in.next()) {
             switch (in.field()) {
-                case 1 -> in.repeated(voters);
-                case 2 -> in.repeated(learners);
-                case 3 -> in.repeated(votersOutgoing);
-                case 4 -> in.repeated(learnersNext);
+                case 1 -> in.readRepeatedInto(voters);
+                case 2 -> in.readRepeatedInto(learners);
+                case 3 -> in.readRepeatedInto(votersOutgoing);
+                case 4 -> in.readRepeatedInto(learnersNext);
                 case 5 -> {
                     autoLeave = in.bool();
                     autoLeavePresent = true;

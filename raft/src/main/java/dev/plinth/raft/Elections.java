@@ -17,25 +17,25 @@ final class Elections {
 
     /**
      * Starts a campaign, unless this member leads, cannot become leader, or has unapplied
-     * membership changes. The name comes from etcd's {@code MsgHup}.
+     * membership changes. etcd calls this {@code hup}.
      */
-    void hup(CampaignKind campaign) {
+    void campaignIfEligible(CampaignKind campaign) {
         if (raft.role == Role.LEADER) {
-            raft.out.debug("%x ignoring MsgHup because already leader", raft.id);
+            raft.logger.debug("%x ignoring MsgHup because already leader", raft.id);
             return;
         }
         if (!raft.isPromotable()) {
-            raft.out.warn("%x is unpromotable and can not campaign", raft.id);
+            raft.logger.warn("%x is unpromotable and can not campaign", raft.id);
             return;
         }
         if (hasUnappliedConfChanges()) {
-            raft.out.warn(
+            raft.logger.warn(
                     "%x cannot campaign at term %d since there are still pending configuration"
                             + " changes to apply",
                     raft.id, raft.term);
             return;
         }
-        raft.out.info("%x is starting a new election at term %d", raft.id, raft.term);
+        raft.logger.info("%x is starting a new election at term %d", raft.id, raft.term);
         campaign(campaign);
     }
 
@@ -51,11 +51,11 @@ final class Elections {
             try {
                 batch = raft.log.slice(lo, hi, raft.log.applyingSizeMax());
             } catch (StorageException e) {
-                throw raft.out.fatal(
+                throw raft.logger.fatal(
                         "error scanning unapplied entries [%d, %d): %s", lo, hi, e.reason());
             }
             if (batch.isEmpty()) {
-                throw raft.out.fatal("got 0 entries in [%d, %d)", lo, hi);
+                throw raft.logger.fatal("got 0 entries in [%d, %d)", lo, hi);
             }
             for (int i = 0; i < batch.size(); i++) {
                 if (batch.get(i).type() != EntryType.NORMAL) {
@@ -81,9 +81,9 @@ final class Elections {
         // With asynchronous storage writes, the requests leave before the newest entries are
         // stored. So they claim only the stored part of the log. Otherwise, a crash could remove
         // entries on which a voter has based its vote.
-        long claimed =
+        long claimedIndex =
                 raft.config.asyncStorageWrites() ? raft.log.storedIndex() : raft.log.lastIndex();
-        long claimedTerm = raft.log.lastTerm(claimed);
+        long claimedTerm = raft.log.termOfRecentEntry(claimedIndex);
         IdSet voters = raft.tracker.config().voters().ids();
         for (int i = 0; i < voters.size(); i++) {
             long voter = voters.get(i);
@@ -92,14 +92,14 @@ final class Elections {
                 raft.send(Message.of(responseTo(request)).to(raft.id).term(campaignTerm));
                 continue;
             }
-            raft.out.info(
+            raft.logger.info(
                     "%x [logterm: %d, index: %d] sent %s request to %x at term %d",
-                    raft.id, claimedTerm, claimed, request, voter, raft.term);
+                    raft.id, claimedTerm, claimedIndex, request, voter, raft.term);
             raft.send(
                     Message.of(request)
                             .to(voter)
                             .term(campaignTerm)
-                            .index(claimed)
+                            .index(claimedIndex)
                             .logTerm(claimedTerm)
                             .context(
                                     campaign == CampaignKind.TRANSFER
@@ -112,19 +112,24 @@ final class Elections {
         return request == MessageType.VOTE ? MessageType.VOTE_RESP : MessageType.PRE_VOTE_RESP;
     }
 
-    void respondToCandidate(Message m) {
-        if (canVoteFor(m) && hasAllCommittedEntries(m)) {
-            logVote("cast", "for", m);
+    void respondToCandidate(Message message) {
+        if (canVoteFor(message) && hasAllCommittedEntries(message)) {
+            logVote("cast", "for", message);
             // A granted vote must contain the term that the candidate asked about. With our own
             // term, the candidate would drop it.
-            raft.send(Message.of(responseTo(m.type())).to(m.from()).term(m.term()));
-            if (m.type() == MessageType.VOTE) {
+            raft.send(
+                    Message.of(responseTo(message.type())).to(message.from()).term(message.term()));
+            if (message.type() == MessageType.VOTE) {
                 raft.electionElapsed = 0;
-                raft.vote = m.from();
+                raft.vote = message.from();
             }
         } else {
-            logVote("rejected", "from", m);
-            raft.send(Message.of(responseTo(m.type())).to(m.from()).term(raft.term).reject(true));
+            logVote("rejected", "from", message);
+            raft.send(
+                    Message.of(responseTo(message.type()))
+                            .to(message.from())
+                            .term(raft.term)
+                            .reject(true));
         }
     }
 
@@ -132,10 +137,10 @@ final class Elections {
      * Whether the candidate's log has everything that may be committed.
      *
      * <p>Usually, that means that its log is at least as up to date as ours. There is one
-     * exception: this member was removed, and the candidate is the only voter left. That removal
-     * needed both voters, so the candidate has stored it and all entries before it, and nothing was
-     * committed without the candidate since. Without the exception, an entry that only the removed
-     * member has would keep the candidate from ever leading.
+     * exception: this member was removed, and the candidate is the only voter left. Committing that
+     * removal needed both voters, so the candidate has the log up to it. Every later commit has
+     * needed the candidate too. Without the exception, the removed member would refuse its vote
+     * forever if it has one entry more than the candidate.
      */
     private boolean hasAllCommittedEntries(Message candidate) {
         IdSet voters = raft.tracker.config().voters().ids();
@@ -147,15 +152,15 @@ final class Elections {
      * Whether this member can still vote for the candidate in this term. Learners vote too, because
      * a learner may have become a voter without knowing it yet.
      */
-    boolean canVoteFor(Message m) {
-        return raft.vote == m.from()
+    boolean canVoteFor(Message message) {
+        return raft.vote == message.from()
                 || (raft.vote == Raft.NONE && raft.lead == Raft.NONE)
-                || (m.type() == MessageType.PRE_VOTE && U64.gt(m.term(), raft.term));
+                || (message.type() == MessageType.PRE_VOTE && U64.gt(message.term(), raft.term));
     }
 
     /** Logs "cast ... for" or "rejected ... from" about a candidate's request. */
-    void logVote(String verb, String preposition, Message m) {
-        raft.out.info(
+    void logVote(String verb, String preposition, Message message) {
+        raft.logger.info(
                 "%x [logterm: %d, index: %d, vote: %x] %s %s %s %x [logterm: %d, index: %d] at"
                         + " term %d",
                 raft.id,
@@ -163,24 +168,24 @@ final class Elections {
                 raft.log.lastIndex(),
                 raft.vote,
                 verb,
-                m.type(),
+                message.type(),
                 preposition,
-                m.from(),
-                m.logTerm(),
-                m.index(),
+                message.from(),
+                message.logTerm(),
+                message.index(),
                 raft.term);
     }
 
     /**
-     * Whether to ignore a candidate with a higher term completely, which this method then logs. A
-     * member that still hears from its leader must not be drawn into an election by one that does
-     * not. The leader's <em>lease</em> is the election timeout after its last message.
+     * Whether to ignore a vote request with a higher term; logs that if so. A member ignores such
+     * requests during its leader's <em>lease</em>, which is the election timeout after the leader's
+     * last message. So a candidate that has lost contact cannot depose a working leader.
      */
-    boolean isLeaseGuarded(Message m) {
-        if (m.type() != MessageType.VOTE && m.type() != MessageType.PRE_VOTE) {
+    boolean ignoresVoteDuringLease(Message message) {
+        if (message.type() != MessageType.VOTE && message.type() != MessageType.PRE_VOTE) {
             return false;
         }
-        boolean forced = m.context().equals(CampaignKind.TRANSFER_CONTEXT);
+        boolean forced = message.context().equals(CampaignKind.TRANSFER_CONTEXT);
         boolean inLease =
                 raft.config.checkQuorum()
                         && raft.lead != Raft.NONE
@@ -188,17 +193,17 @@ final class Elections {
         if (forced || !inLease) {
             return false;
         }
-        raft.out.info(
+        raft.logger.info(
                 "%x [logterm: %d, index: %d, vote: %x] ignored %s from %x [logterm: %d, index: %d]"
                         + " at term %d: lease is not expired (remaining ticks: %d)",
                 raft.id,
                 raft.log.lastTerm(),
                 raft.log.lastIndex(),
                 raft.vote,
-                m.type(),
-                m.from(),
-                m.logTerm(),
-                m.index(),
+                message.type(),
+                message.from(),
+                message.logTerm(),
+                message.index(),
                 raft.term,
                 raft.config.electionTicks() - raft.electionElapsed);
         return true;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   08 type   10 term   18 index   22 length  payload
- *   \__________ header, at most 30 ________/  \_ shared _/
+ *   \_______ header, at most 30 bytes _____/  \_ shared _/
  * </pre>
  *
  * <p>An entry is a single object of 56 bytes, which shares its payload with its copies.
@@ -49,12 +49,12 @@ public final class Entry {
     private final int dataLength;
 
     /**
-     * Position of the received encoding in {@link #buffer}. {@link #encodedLength} is 0 if the
+     * Position of the received encoding in {@link #buffer}. {@link #receivedLength} is 0 if the
      * entry was not decoded, but created here.
      */
-    private final int encodedOffset;
+    private final int receivedOffset;
 
-    private final int encodedLength;
+    private final int receivedLength;
 
     private Entry(
             EntryType type,
@@ -64,8 +64,8 @@ public final class Entry {
             byte[] buffer,
             int dataOffset,
             int dataLength,
-            int encodedOffset,
-            int encodedLength) {
+            int receivedOffset,
+            int receivedLength) {
         this.type = type;
         this.presence = presence;
         this.term = term;
@@ -73,8 +73,8 @@ public final class Entry {
         this.buffer = buffer;
         this.dataOffset = dataOffset;
         this.dataLength = dataLength;
-        this.encodedOffset = encodedOffset;
-        this.encodedLength = encodedLength;
+        this.receivedOffset = receivedOffset;
+        this.receivedLength = receivedLength;
     }
 
     /**
@@ -90,8 +90,8 @@ public final class Entry {
                 data,
                 /* dataOffset= */ 0,
                 data.length,
-                /* encodedOffset= */ 0,
-                /* encodedLength= */ 0);
+                /* receivedOffset= */ 0,
+                /* receivedLength= */ 0);
     }
 
     /** Like {@link #proposal(byte[])}, for a part of an array. */
@@ -105,8 +105,8 @@ public final class Entry {
                 data,
                 offset,
                 length,
-                /* encodedOffset= */ 0,
-                /* encodedLength= */ 0);
+                /* receivedOffset= */ 0,
+                /* receivedLength= */ 0);
     }
 
     /** An entry to propose, with an explicit type. The data may be null, which means absent. */
@@ -124,8 +124,8 @@ public final class Entry {
                 NO_BYTES,
                 /* dataOffset= */ 0,
                 /* dataLength= */ 0,
-                /* encodedOffset= */ 0,
-                /* encodedLength= */ 0);
+                /* receivedOffset= */ 0,
+                /* receivedLength= */ 0);
     }
 
     /** A log entry as etcd 3.7 writes it: a normal entry has no type field. */
@@ -151,8 +151,8 @@ public final class Entry {
                     NO_BYTES,
                     /* dataOffset= */ 0,
                     /* dataLength= */ 0,
-                    /* encodedOffset= */ 0,
-                    /* encodedLength= */ 0);
+                    /* receivedOffset= */ 0,
+                    /* receivedLength= */ 0);
         }
         return new Entry(
                 type,
@@ -162,12 +162,13 @@ public final class Entry {
                 data.array(),
                 data.offset(),
                 data.length(),
-                /* encodedOffset= */ 0,
-                /* encodedLength= */ 0);
+                /* receivedOffset= */ 0,
+                /* receivedLength= */ 0);
     }
 
-    /** Like {@link #proposal(byte[], int, int)} followed by {@link #placedAt}. */
-    static Entry placed(long term, long index, byte[] data, int offset, int length, WireForm form) {
+    /** Like {@link #proposal(byte[], int, int)} followed by {@link #withTermAndIndex}. */
+    static Entry proposalAt(
+            long term, long index, byte[] data, int offset, int length, WireForm form) {
         java.util.Objects.checkFromIndexSize(offset, length, data.length);
         int presence = (form == WireForm.V3_5 ? HAS_TYPE : 0) | HAS_TERM | HAS_INDEX | HAS_DATA;
         return new Entry(
@@ -178,12 +179,12 @@ public final class Entry {
                 data,
                 offset,
                 length,
-                /* encodedOffset= */ 0,
-                /* encodedLength= */ 0);
+                /* receivedOffset= */ 0,
+                /* receivedLength= */ 0);
     }
 
     /** This entry with a term and an index. Shares the payload array. */
-    Entry placedAt(long newTerm, long newIndex, WireForm form) {
+    Entry withTermAndIndex(long newTerm, long newIndex, WireForm form) {
         int typeBit = form == WireForm.V3_5 ? HAS_TYPE : 0;
         return new Entry(
                 type,
@@ -193,8 +194,8 @@ public final class Entry {
                 buffer,
                 dataOffset,
                 dataLength,
-                /* encodedOffset= */ 0,
-                /* encodedLength= */ 0);
+                /* receivedOffset= */ 0,
+                /* receivedLength= */ 0);
     }
 
     /**
@@ -225,7 +226,7 @@ public final class Entry {
                     presence |= HAS_INDEX;
                 }
                 case 4 -> {
-                    in.delimited();
+                    in.readLengthDelimited();
                     dataOffset = in.start();
                     dataLength = in.length();
                     presence |= HAS_DATA;
@@ -280,7 +281,7 @@ public final class Entry {
 
     /** Size of the encoded entry, which counts towards message size limits. */
     public int encodedSize() {
-        return encodedLength != 0 ? encodedLength : headerSize() + dataLength;
+        return receivedLength != 0 ? receivedLength : headerSize() + dataLength;
     }
 
     private int headerSize() {
@@ -327,12 +328,12 @@ public final class Entry {
      * piece.
      */
     public boolean isContiguous() {
-        return encodedLength != 0;
+        return receivedLength != 0;
     }
 
     /** The encoding as received; empty if {@link #isContiguous()} is false. */
     public Bytes encoded() {
-        return Bytes.wrap(buffer, encodedOffset, encodedLength);
+        return Bytes.wrap(buffer, receivedOffset, receivedLength);
     }
 
     /**
@@ -341,9 +342,9 @@ public final class Entry {
      * @return the position after it
      */
     public int writeTo(byte[] dst, int pos) {
-        if (encodedLength != 0) {
-            System.arraycopy(buffer, encodedOffset, dst, pos, encodedLength);
-            return pos + encodedLength;
+        if (receivedLength != 0) {
+            System.arraycopy(buffer, receivedOffset, dst, pos, receivedLength);
+            return pos + receivedLength;
         }
         pos = writeHeader(dst, pos);
         System.arraycopy(buffer, dataOffset, dst, pos, dataLength);
@@ -357,10 +358,10 @@ public final class Entry {
      * @return the position after the entry
      */
     public long writeTo(MemorySegment dst, long pos, byte[] scratch) {
-        if (encodedLength != 0) {
+        if (receivedLength != 0) {
             MemorySegment.copy(
-                    buffer, encodedOffset, dst, ValueLayout.JAVA_BYTE, pos, encodedLength);
-            return pos + encodedLength;
+                    buffer, receivedOffset, dst, ValueLayout.JAVA_BYTE, pos, receivedLength);
+            return pos + receivedLength;
         }
         int header = writeHeader(scratch, 0);
         MemorySegment.copy(scratch, 0, dst, ValueLayout.JAVA_BYTE, pos, header);

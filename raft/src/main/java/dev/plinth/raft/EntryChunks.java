@@ -6,10 +6,10 @@ import java.util.List;
 
 /**
  * Holds the recent raft entries of a {@link MemoryStorage}, as a growing sequence that can be
- * truncated at both ends. It consists of <em>chunks</em>, which are arrays with {@value #CHUNK}
- * slots. Each slot is written once and never overwritten, so views of a chunk never change.
- * Truncating in the middle of a chunk copies its remaining entries to a new chunk, so removed
- * entries stay in memory only as long as someone has a view of them.
+ * truncated at both ends. It consists of <em>chunks</em>, which are arrays with {@value
+ * #CHUNK_SLOTS} slots. Each slot is written once and never overwritten, so views of a chunk never
+ * change. Truncating in the middle of a chunk copies its remaining entries to a new chunk, so
+ * removed entries stay in memory only as long as someone has a view of them.
  *
  * <p>Needs little more than a reference (4 bytes) per entry, and copies no entries while growing. A
  * slice that spans several chunks copies the references. Positions count from the first remaining
@@ -17,7 +17,7 @@ import java.util.List;
  */
 final class EntryChunks {
     private static final int SHIFT = 7;
-    private static final int CHUNK = 1 << SHIFT;
+    private static final int CHUNK_SLOTS = 1 << SHIFT;
     private static final int CHUNKS_MIN = 8;
 
     private Entry[][] chunks = new Entry[CHUNKS_MIN][];
@@ -40,7 +40,7 @@ final class EntryChunks {
 
     Entry get(int position) {
         int slot = start + position;
-        return chunks[slot >> SHIFT][slot & (CHUNK - 1)];
+        return chunks[slot >> SHIFT][slot & (CHUNK_SLOTS - 1)];
     }
 
     void add(List<Entry> entries) {
@@ -49,18 +49,18 @@ final class EntryChunks {
         for (int i = 0; i < entries.size(); i++, slot++) {
             Entry[] chunk = chunks[slot >> SHIFT];
             if (chunk == null) {
-                chunk = new Entry[CHUNK];
+                chunk = new Entry[CHUNK_SLOTS];
                 chunks[slot >> SHIFT] = chunk;
             }
             Entry entry = entries.get(i);
-            chunk[slot & (CHUNK - 1)] = entry;
+            chunk[slot & (CHUNK_SLOTS - 1)] = entry;
             bytes += entry.encodedSize();
         }
         count += entries.size();
     }
 
     private void reserve(int slots) {
-        int needed = (slots + CHUNK - 1) >> SHIFT;
+        int needed = (slots + CHUNK_SLOTS - 1) >> SHIFT;
         if (needed > chunks.length) {
             chunks = Arrays.copyOf(chunks, Math.max(needed, 2 * chunks.length));
         }
@@ -75,20 +75,20 @@ final class EntryChunks {
             bytes -= get(i).encodedSize();
         }
         int end = start + kept;
-        int inLast = end & (CHUNK - 1);
-        int last = end >> SHIFT;
-        if (inLast != 0) {
-            Entry[] shorter = new Entry[CHUNK];
-            System.arraycopy(chunks[last], 0, shorter, 0, inLast);
-            chunks[last] = shorter;
-            last++;
+        int slotsInLastChunk = end & (CHUNK_SLOTS - 1);
+        int lastChunk = end >> SHIFT;
+        if (slotsInLastChunk != 0) {
+            Entry[] shorter = new Entry[CHUNK_SLOTS];
+            System.arraycopy(chunks[lastChunk], 0, shorter, 0, slotsInLastChunk);
+            chunks[lastChunk] = shorter;
+            lastChunk++;
         }
-        Arrays.fill(chunks, last, chunks.length, null);
+        Arrays.fill(chunks, lastChunk, chunks.length, null);
         count = kept;
     }
 
     /** Removes the first {@code dropped} entries. */
-    void drop(int dropped) {
+    void dropFirst(int dropped) {
         for (int i = 0; i < dropped; i++) {
             bytes -= get(i).encodedSize();
         }
@@ -98,11 +98,11 @@ final class EntryChunks {
             System.arraycopy(chunks, wholeChunks, chunks, 0, chunks.length - wholeChunks);
             Arrays.fill(chunks, chunks.length - wholeChunks, chunks.length, null);
         }
-        start = slot & (CHUNK - 1);
+        start = slot & (CHUNK_SLOTS - 1);
         count -= dropped;
         if (start > 0) {
-            Entry[] rest = new Entry[CHUNK];
-            System.arraycopy(chunks[0], start, rest, start, CHUNK - start);
+            Entry[] rest = new Entry[CHUNK_SLOTS];
+            System.arraycopy(chunks[0], start, rest, start, CHUNK_SLOTS - start);
             chunks[0] = rest;
         }
     }
@@ -113,10 +113,10 @@ final class EntryChunks {
      */
     List<Entry> slice(int lo, int hi, long sizeMax) {
         int slot = start + lo;
-        int inChunk = slot & (CHUNK - 1);
-        if (inChunk + hi - lo <= CHUNK) {
+        int inChunk = slot & (CHUNK_SLOTS - 1);
+        if (inChunk + hi - lo <= CHUNK_SLOTS) {
             List<Entry> view = EntryList.of(chunks[slot >> SHIFT], inChunk, inChunk + hi - lo);
-            return EntryList.limited(view, sizeMax);
+            return EntryList.limitSize(view, sizeMax);
         }
         Entry[] copy = new Entry[countWithin(lo, hi, sizeMax)];
         for (int i = 0; i < copy.length; i++) {

@@ -77,7 +77,7 @@ final class EntryList extends AbstractList<Entry> implements RandomAccess {
      * The longest prefix with an encoded size of at most {@code sizeMax} bytes, but at least one
      * entry.
      */
-    static List<Entry> limited(List<Entry> entries, long sizeMax) {
+    static List<Entry> limitSize(List<Entry> entries, long sizeMax) {
         if (entries.isEmpty()) {
             return entries;
         }

@@ -9,8 +9,8 @@ public enum EntryType {
     /** The data is an encoded {@link ConfChange}. */
     CONF_CHANGE(1, "EntryConfChange"),
     /**
-     * The data is an encoded {@link ConfChangeV2}. Absent data means the empty change, which leaves
-     * a joint configuration.
+     * The data is an encoded {@link ConfChangeV2}. Absent data means the empty change, which ends a
+     * joint configuration.
      */
     CONF_CHANGE_V2(2, "EntryConfChangeV2");
 

@@ -26,23 +26,26 @@ import org.jspecify.annotations.Nullable;
  * also passed to the leader, which hears from all voters and can commit without this member.
  */
 final class FollowerReads {
-    /** A read that has seen this many ticks has waited for at least one whole tick. */
-    private static final int PATIENCE_TICKS = 2;
+    /**
+     * A read is slow after this many ticks, because it has then waited for at least one whole tick.
+     */
+    private static final int SLOW_READ_TICKS = 2;
 
     /** A read that waits for its confirmation. */
     static final class Read {
         final Message request;
 
         /**
-         * This member's voters when the read began. The leader helps only if it has the same ones.
+         * The voters in this member's configuration when the read began. The shortcut works only if
+         * the leader has the same ones.
          */
         final JointConfig voters;
 
         /** For each member that has responded, the index up to which it had stored the log. */
-        final Map<Long, Long> stored = new HashMap<>();
+        final Map<Long, Long> storedIndexes = new HashMap<>();
 
         /** The leader's response, with its declaration and commit index; null until it arrives. */
-        @Nullable Message fromLeader;
+        @Nullable Message leaderResponse;
 
         /** Whether the leader has been asked to confirm this read in the ordinary way too. */
         boolean isLeaderConfirming;
@@ -60,7 +63,7 @@ final class FollowerReads {
         }
 
         boolean hasMajority() {
-            return voters.voteResult(id -> stored.containsKey(id) ? Vote.YES : Vote.MISSING)
+            return voters.voteResult(id -> storedIndexes.containsKey(id) ? Vote.YES : Vote.MISSING)
                     == VoteResult.WON;
         }
 
@@ -68,8 +71,8 @@ final class FollowerReads {
          * The highest index that a follower may have committed when the read began. A voter that
          * has not responded counts as having stored everything.
          */
-        long mayBeCommitted() {
-            return voters.committedIndex(id -> stored.getOrDefault(id, Majority.INFINITY));
+        long highestPossibleCommit() {
+            return voters.committedIndex(id -> storedIndexes.getOrDefault(id, Majority.INFINITY));
         }
     }
 
@@ -81,7 +84,7 @@ final class FollowerReads {
      * Whether a read has taken long, and this member has completed none since. The leader then
      * confirms each read too, so that none takes longer than an ordinary ReadIndex.
      */
-    private boolean needsLeader;
+    private boolean alsoAsksLeaderToConfirm;
 
     FollowerReads(Raft raft, FollowerShortcuts shortcuts) {
         this.raft = raft;
@@ -90,11 +93,11 @@ final class FollowerReads {
 
     void reset() {
         waiting.clear();
-        needsLeader = false;
+        alsoAsksLeaderToConfirm = false;
     }
 
     /** Begins to confirm a request of this member. Returns false if the leader has to do that. */
-    boolean begin(Message request) {
+    boolean tryBegin(Message request) {
         // Only this member's own requests have no sender.
         if (request.from() != Raft.NONE || !shortcuts.mayConfirmReads()) {
             return false;
@@ -103,13 +106,14 @@ final class FollowerReads {
         if (read.context().isEmpty()) {
             return false;
         }
-        read.stored.put(raft.id, shortcuts.storedInTerm());
+        read.storedIndexes.put(raft.id, shortcuts.storedIndexInTerm());
         waiting.add(read);
         if (!shortcuts.isMajorityWithLeader()) {
             shortcuts.sendToOtherVoters(Notice.QUESTION, /* index= */ 0, read.context());
         }
-        read.isLeaderConfirming = needsLeader;
-        // In these notices, the log term is the current term, and the index is the applied index.
+        read.isLeaderConfirming = alsoAsksLeaderToConfirm;
+        // A Notice is a raft message that the shortcuts add. These two reuse fields: logTerm holds
+        // the current term, and index the applied index.
         raft.send(
                 (read.isLeaderConfirming ? Notice.READ_BOTH_WAYS : Notice.READ)
                         .to(raft.lead)
@@ -120,12 +124,12 @@ final class FollowerReads {
     }
 
     /** Records the response of the leader or another voter to a read. */
-    void responded(Notice notice, Message m) {
+    void recordResponse(Notice notice, Message message) {
         for (Read read : waiting) {
-            if (read.context().equals(m.context())) {
-                read.stored.put(m.from(), m.index());
+            if (read.context().equals(message.context())) {
+                read.storedIndexes.put(message.from(), message.index());
                 if (notice == Notice.LEADER_STORED) {
-                    read.fromLeader = m;
+                    read.leaderResponse = message;
                 }
             }
         }
@@ -139,26 +143,29 @@ final class FollowerReads {
     }
 
     /** Turns each read that is now confirmed into a {@link ReadState}, and forgets it. */
-    void complete() {
+    void completeConfirmed() {
         if (!waiting.isEmpty()) {
-            waiting.removeIf(this::completes);
+            waiting.removeIf(this::tryComplete);
         }
     }
 
     /** Adds the read's {@link ReadState} if the read is confirmed, and returns whether it is. */
-    private boolean completes(Read read) {
-        Message leader = read.fromLeader;
-        if (leader == null || !read.hasMajority()) {
+    private boolean tryComplete(Read read) {
+        Message leaderResponse = read.leaderResponse;
+        if (leaderResponse == null || !read.hasMajority()) {
             return false;
         }
-        long declared = leader.index();
-        long committed = U64.max(leader.commit(), raft.log.committed());
+        long declared = leaderResponse.index();
+        long committed = U64.max(leaderResponse.commit(), raft.log.committed());
         // Wait while another follower may have committed more than is known here.
-        if (U64.lt(committed, declared) && U64.lt(committed, read.mayBeCommitted())) {
+        if (U64.lt(committed, declared) && U64.lt(committed, read.highestPossibleCommit())) {
             return false;
         }
-        raft.addReadState(U64.max(leader.commit(), U64.min(declared, committed)), read.context());
-        needsLeader = false;
+        // When the read began, no member had committed more than the maximum of the leader's commit
+        // index and its declaration. So the read need not wait for later entries.
+        raft.addReadState(
+                U64.max(leaderResponse.commit(), U64.min(declared, committed)), read.context());
+        alsoAsksLeaderToConfirm = false;
         return true;
     }
 
@@ -168,10 +175,10 @@ final class FollowerReads {
      */
     void tick() {
         for (Read read : waiting) {
-            if (++read.ticks >= PATIENCE_TICKS
+            if (++read.ticks >= SLOW_READ_TICKS
                     && !read.isLeaderConfirming
                     && raft.lead != Raft.NONE) {
-                needsLeader = true;
+                alsoAsksLeaderToConfirm = true;
                 read.isLeaderConfirming = true;
                 raft.send(read.request.toBuilder().to(raft.lead));
             }

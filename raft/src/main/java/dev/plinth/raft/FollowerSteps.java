@@ -14,143 +14,151 @@ final class FollowerSteps {
         this.raft = raft;
     }
 
-    void step(Message m) throws RaftException {
-        switch (m.type()) {
-            case PROP -> forwardProposal(m);
+    void step(Message message) throws RaftException {
+        switch (message.type()) {
+            case PROP -> forwardProposal(message);
             case APP -> {
-                heardFromLeader(m);
-                handleAppend(raft, m);
+                heardFromLeader(message);
+                handleAppend(raft, message);
             }
             case HEARTBEAT -> {
-                heardFromLeader(m);
-                handleHeartbeat(raft, m);
+                heardFromLeader(message);
+                handleHeartbeat(raft, message);
             }
             case SNAP -> {
-                heardFromLeader(m);
-                handleSnapshot(raft, m);
+                heardFromLeader(message);
+                handleSnapshot(raft, message);
             }
-            case TRANSFER_LEADER -> forward(m, "dropping leader transfer msg");
+            case TRANSFER_LEADER -> forward(message, "dropping leader transfer msg");
             case FORGET_LEADER -> forgetLeader();
             case TIMEOUT_NOW -> {
-                raft.out.info(
+                raft.logger.info(
                         "%x [term %d] received MsgTimeoutNow from %x and starts an election to get"
                                 + " leadership.",
-                        raft.id, raft.term, m.from());
+                        raft.id, raft.term, message.from());
                 // No pre-vote: the leader asked this member to take over, not to find out whether
                 // it could.
-                raft.elections.hup(CampaignKind.TRANSFER);
+                raft.elections.campaignIfEligible(CampaignKind.TRANSFER);
             }
             case READ_INDEX -> {
-                if (!raft.followerShortcuts.reads().begin(m)) {
-                    forward(m, "dropping index reading msg");
+                // If the follower cannot confirm the read in one round trip itself, ask the leader.
+                if (!raft.followerShortcuts.reads().tryBegin(message)) {
+                    forward(message, "dropping index reading msg");
                 }
             }
-            case READ_INDEX_RESP -> takeReadIndex(m);
+            case READ_INDEX_RESP -> handleReadIndexResponse(message);
             default -> {}
         }
     }
 
-    private void heardFromLeader(Message m) {
+    private void heardFromLeader(Message message) {
         raft.electionElapsed = 0;
-        raft.lead = m.from();
+        raft.lead = message.from();
     }
 
-    private void forwardProposal(Message m) throws RaftException {
+    private void forwardProposal(Message message) throws RaftException {
         if (raft.lead == Raft.NONE) {
-            raft.out.info("%x no leader at term %d; dropping proposal", raft.id, raft.term);
-            throw proposalDropped(m);
+            raft.logger.info("%x no leader at term %d; dropping proposal", raft.id, raft.term);
+            throw proposalDropped(message);
         }
         if (raft.config.disableProposalForwarding()) {
-            raft.out.info(
+            raft.logger.info(
                     "%x not forwarding to leader %x at term %d; dropping proposal",
                     raft.id, raft.lead, raft.term);
-            throw proposalDropped(m);
+            throw proposalDropped(message);
         }
-        raft.send(m.toBuilder().to(raft.lead).term(0));
+        raft.send(message.toBuilder().to(raft.lead).term(0));
     }
 
-    private RaftException proposalDropped(Message m) {
-        raft.config.metrics().proposalsDropped(m.entries().size());
+    private RaftException proposalDropped(Message message) {
+        raft.config.metrics().proposalsDropped(message.entries().size());
         return new RaftException(RaftException.Reason.PROPOSAL_DROPPED);
     }
 
-    private void forward(Message m, String logIfNoLeader) {
+    private void forward(Message message, String logIfNoLeader) {
         if (raft.lead == Raft.NONE) {
-            raft.out.info("%x no leader at term %d; %s", raft.id, raft.term, logIfNoLeader);
+            raft.logger.info("%x no leader at term %d; %s", raft.id, raft.term, logIfNoLeader);
             return;
         }
-        raft.send(m.toBuilder().to(raft.lead).term(0));
+        raft.send(message.toBuilder().to(raft.lead).term(0));
     }
 
     private void forgetLeader() {
         if (raft.config.readOnlyOption() == ReadOnlyOption.LEASE_BASED) {
-            raft.out.error("ignoring MsgForgetLeader due to ReadOnlyLeaseBased");
+            raft.logger.error("ignoring MsgForgetLeader due to ReadOnlyLeaseBased");
             return;
         }
         if (raft.lead != Raft.NONE) {
-            raft.out.info("%x forgetting leader %x at term %d", raft.id, raft.lead, raft.term);
+            raft.logger.info("%x forgetting leader %x at term %d", raft.id, raft.lead, raft.term);
             raft.lead = Raft.NONE;
         }
     }
 
-    private void takeReadIndex(Message m) {
-        if (m.entries().size() != 1) {
-            raft.out.error(
+    private void handleReadIndexResponse(Message message) {
+        if (message.entries().size() != 1) {
+            raft.logger.error(
                     "%x invalid format of MsgReadIndexResp from %x, entries count: %d",
-                    raft.id, m.from(), m.entries().size());
+                    raft.id, message.from(), message.entries().size());
             return;
         }
-        Bytes context = m.entries().get(0).data();
+        Bytes context = message.entries().get(0).data();
         raft.followerShortcuts.reads().confirmedByLeader(context);
-        raft.addReadState(m.index(), context);
+        raft.addReadState(message.index(), context);
     }
 
-    static void handleAppend(Raft raft, Message m) {
+    static void handleAppend(Raft raft, Message message) {
         RaftLog log = raft.log;
-        if (U64.lt(m.index(), log.committed())) {
+        if (U64.lt(message.index(), log.committed())) {
             // The append starts among committed entries. Tell the leader to continue after them.
-            raft.send(Message.of(MessageType.APP_RESP).to(m.from()).index(log.committed()));
+            raft.send(Message.of(MessageType.APP_RESP).to(message.from()).index(log.committed()));
             return;
         }
-        List<Entry> entries = m.entries();
-        long committed = log.committed();
-        if (log.maybeAppend(m.index(), m.logTerm(), entries, m.commit())) {
+        List<Entry> entries = message.entries();
+        long committedBefore = log.committed();
+        if (log.maybeAppend(message.index(), message.logTerm(), entries, message.commit())) {
             raft.send(
-                    raft.compose(MessageType.APP_RESP)
-                            .to(m.from())
-                            .index(m.index() + entries.size()));
-            if (log.committed() != committed) {
-                raft.config.metrics().committed(committed, log.committed());
+                    raft.reuseBuilder(MessageType.APP_RESP)
+                            .to(message.from())
+                            .index(message.index() + entries.size()));
+            if (log.committed() != committedBefore) {
+                raft.config.metrics().committed(committedBefore, log.committed());
             }
             return;
         }
-        raft.out.debug(
+        raft.logger.debug(
                 "%x [logterm: %d, index: %d] rejected MsgApp [logterm: %d, index: %d] from %x",
-                raft.id, log.termOrZero(m.index()), m.index(), m.logTerm(), m.index(), m.from());
+                raft.id,
+                log.termOrZero(message.index()),
+                message.index(),
+                message.logTerm(),
+                message.index(),
+                message.from());
         // This hint lets the leader skip a whole term of entries that cannot match.
-        long hint = log.findConflictByTerm(U64.min(m.index(), log.lastIndex()), m.logTerm());
+        long hint =
+                log.findConflictByTerm(
+                        U64.min(message.index(), log.lastIndex()), message.logTerm());
         raft.send(
                 Message.of(MessageType.APP_RESP)
-                        .to(m.from())
-                        .index(m.index())
+                        .to(message.from())
+                        .index(message.index())
                         .reject(true)
                         .rejectHint(hint)
                         .logTerm(log.termOrZero(hint)));
     }
 
-    static void handleHeartbeat(Raft raft, Message m) {
-        long committed = raft.log.committed();
-        raft.log.commitTo(m.commit());
-        if (raft.log.committed() != committed) {
-            raft.config.metrics().committed(committed, raft.log.committed());
+    static void handleHeartbeat(Raft raft, Message message) {
+        long committedBefore = raft.log.committed();
+        raft.log.commitTo(message.commit());
+        if (raft.log.committed() != committedBefore) {
+            raft.config.metrics().committed(committedBefore, raft.log.committed());
         }
-        raft.send(raft.followerShortcuts.responseTo(m).context(m.context()));
+        raft.send(raft.followerShortcuts.handleHeartbeat(message).context(message.context()));
     }
 
-    static void handleSnapshot(Raft raft, Message m) {
-        Snapshot snapshot = m.snapshot() == null ? Snapshot.EMPTY : m.snapshot();
+    static void handleSnapshot(Raft raft, Message message) {
+        Snapshot snapshot = message.snapshot() == null ? Snapshot.EMPTY : message.snapshot();
         boolean restored = restore(raft, snapshot);
-        raft.out.info(
+        raft.logger.info(
                 restored
                         ? "%x [commit: %d] restored snapshot [index: %d, term: %d]"
                         : "%x [commit: %d] ignored snapshot [index: %d, term: %d]",
@@ -160,7 +168,7 @@ final class FollowerSteps {
                 snapshot.term());
         raft.send(
                 Message.of(MessageType.APP_RESP)
-                        .to(m.from())
+                        .to(message.from())
                         .index(restored ? raft.log.lastIndex() : raft.log.committed()));
     }
 
@@ -174,7 +182,7 @@ final class FollowerSteps {
             return false;
         }
         if (raft.role != Role.FOLLOWER) {
-            raft.out.warn(
+            raft.logger.warn(
                     "%x attempted to restore snapshot as leader; should never happen", raft.id);
             raft.becomeFollower(raft.term + 1, Raft.NONE);
             return false;
@@ -183,14 +191,14 @@ final class FollowerSteps {
         if (!conf.voters().contains(raft.id)
                 && !conf.learners().contains(raft.id)
                 && !conf.votersOutgoing().contains(raft.id)) {
-            raft.out.warn(
+            raft.logger.warn(
                     "%x attempted to restore snapshot but it is not in the ConfState %s; should"
                             + " never happen",
                     raft.id, conf);
             return false;
         }
         if (log.matchTerm(snapshot.index(), snapshot.term())) {
-            raft.out.info(
+            raft.logger.info(
                     "%x [commit: %d, lastindex: %d, lastterm: %d] fast-forwarded commit to"
                             + " snapshot [index: %d, term: %d]",
                     raft.id,
@@ -203,7 +211,7 @@ final class FollowerSteps {
             return false;
         }
         raft.reconfiguration.restoreFrom(snapshot);
-        raft.out.info(
+        raft.logger.info(
                 "%x [commit: %d, lastindex: %d, lastterm: %d] restored snapshot [index: %d, term:"
                         + " %d]",
                 raft.id,

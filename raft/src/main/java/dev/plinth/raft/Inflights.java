@@ -12,22 +12,22 @@ final class Inflights {
     private static final int CAPACITY_INITIAL = 8;
 
     private final int countMax;
-    private final long sizeMax;
+    private final long bytesMax;
     private long[] lastIndexes;
     private long[] sizes;
     private int start;
     private int count;
-    private long size;
+    private long totalBytes;
 
     /**
      * Starts without appends.
      *
      * @param countMax maximum number of appends
-     * @param sizeMax maximum payload size in bytes; 0 for no limit
+     * @param bytesMax maximum payload size in bytes; 0 for no limit
      */
-    Inflights(int countMax, long sizeMax) {
+    Inflights(int countMax, long bytesMax) {
         this.countMax = countMax;
-        this.sizeMax = sizeMax;
+        this.bytesMax = bytesMax;
         int capacity = Math.min(countMax, CAPACITY_INITIAL);
         lastIndexes = new long[capacity];
         sizes = new long[capacity];
@@ -37,12 +37,12 @@ final class Inflights {
         return count;
     }
 
-    long size() {
-        return size;
+    long totalBytes() {
+        return totalBytes;
     }
 
     boolean isFull() {
-        return count == countMax || (sizeMax != 0 && U64.ge(size, sizeMax));
+        return count == countMax || (bytesMax != 0 && U64.ge(totalBytes, bytesMax));
     }
 
     void add(long lastIndex, long payloadSize) {
@@ -59,7 +59,7 @@ final class Inflights {
         lastIndexes[at] = lastIndex;
         sizes[at] = payloadSize;
         count++;
-        size += payloadSize;
+        totalBytes += payloadSize;
     }
 
     private void grow() {
@@ -71,15 +71,15 @@ final class Inflights {
 
     /** Copies a full ring into a larger array, with its oldest element first. */
     private long[] unrolled(long[] ring, int capacity) {
-        long[] line = Arrays.copyOfRange(ring, start, start + capacity);
-        System.arraycopy(ring, 0, line, ring.length - start, start);
-        return line;
+        long[] copy = Arrays.copyOfRange(ring, start, start + capacity);
+        System.arraycopy(ring, 0, copy, ring.length - start, start);
+        return copy;
     }
 
     /** Removes all appends up to this index, because they were answered. */
     void freeUpTo(long index) {
         while (count != 0 && U64.le(lastIndexes[start], index)) {
-            size -= sizes[start];
+            totalBytes -= sizes[start];
             count--;
             start = start + 1 == lastIndexes.length ? 0 : start + 1;
         }
@@ -88,6 +88,6 @@ final class Inflights {
     void reset() {
         start = 0;
         count = 0;
-        size = 0;
+        totalBytes = 0;
     }
 }

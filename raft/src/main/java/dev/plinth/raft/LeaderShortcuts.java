@@ -14,13 +14,13 @@ import java.util.Deque;
  *
  * <p>The leader <em>declares</em> how much of its log it has stored. A follower may commit a
  * declared entry as soon as it knows that a majority has stored it, which can be before the leader
- * knows. So the commit index is no longer a safe read index, and a read waits until the leader has
- * committed everything that a follower may have committed. Without reports from the followers, that
- * is everything that was declared when the read arrived. To keep that wait short, the leader
- * declares only what every voter will soon have ({@link VoterLag}). All other entries take the
- * ordinary path.
+ * knows. So the leader's commit index is no longer a safe read index. A read must wait until the
+ * leader has committed everything that a follower may have committed. So it waits for all entries
+ * that were declared when it arrived, unless the followers report that they have stored fewer. To
+ * keep that wait short, the leader declares only what every voter will soon have ({@link
+ * VoterLag}). It commits all other entries as in ordinary raft.
  *
- * <p>Nothing is declared from the proposal of a configuration change until it is applied. So
+ * <p>The leader declares nothing while a configuration change is proposed but not applied. So
  * followers never commit such a change by themselves, and one configuration holds for all declared
  * entries that are not committed yet.
  */
@@ -29,22 +29,22 @@ final class LeaderShortcuts {
      * How many reads may wait for a commit. Beyond this, the oldest read is dropped; its sender has
      * long since asked again.
      */
-    private static final int HELD_MAX = 1024;
+    private static final int WAITING_READS_MAX = 1024;
 
     private final Raft raft;
     private final VoterLag lag;
 
-    /** Reads whose term is confirmed, and that wait for a commit. */
-    private final Deque<ReadOnly.Pending> held = new ArrayDeque<>();
+    /** Reads that wait for a commit. A quorum has already confirmed the leadership for them. */
+    private final Deque<PendingReads.Read> waitingReads = new ArrayDeque<>();
 
     /** The highest index that this leader has declared. */
-    private long declared;
+    private long declaredIndex;
 
     /**
-     * No entry after this index and up to {@link #declared} changes the configuration. A follower
-     * must have applied the log up to this index before it uses the declaration.
+     * A follower must have applied the log up to this index before it uses the declaration. No
+     * later entry up to {@link #declaredIndex} changes the configuration.
      */
-    private long settledSince;
+    private long requiredAppliedIndex;
 
     LeaderShortcuts(Raft raft) {
         this.raft = raft;
@@ -52,9 +52,9 @@ final class LeaderShortcuts {
     }
 
     void reset() {
-        held.clear();
-        declared = 0;
-        settledSince = 0;
+        waitingReads.clear();
+        declaredIndex = 0;
+        requiredAppliedIndex = 0;
         lag.reset();
     }
 
@@ -63,15 +63,15 @@ final class LeaderShortcuts {
         lag.nextInterval();
     }
 
-    long declared() {
-        return declared;
+    long declaredIndex() {
+        return declaredIndex;
     }
 
     ShortcutStatus status() {
-        if (!isSettled()) {
+        if (!isConfigStable()) {
             return ShortcutStatus.CHANGING;
         }
-        return Long.bitCount(takingPart()) > voters().incoming().size() / 2 && lag.allKeepUp()
+        return Long.bitCount(participantBits()) > voters().incoming().size() / 2 && lag.allKeepUp()
                 ? ShortcutStatus.IN_USE
                 : ShortcutStatus.TOO_FEW_VOTERS;
     }
@@ -84,20 +84,20 @@ final class LeaderShortcuts {
      * Whether the configuration is stable: no change is pending, it is not joint, and this leader
      * is a voter that has committed an entry in its term.
      */
-    boolean isSettled() {
+    boolean isConfigStable() {
         return U64.le(raft.pendingConfIndex, raft.log.applied())
                 && !voters().isJoint()
                 && voters().contains(raft.id)
-                && raft.leader().hasCommittedInTerm();
+                && raft.leaderSteps().hasCommittedInTerm();
     }
 
     /** One bit for each voter that uses the shortcuts and receives entries in order. */
-    private long takingPart() {
+    private long participantBits() {
         IdSet ids = voters().incoming();
         long bits = 0;
         for (int i = 0; i < Math.min(ids.size(), Long.SIZE); i++) {
             Progress progress = raft.progressOf(ids.get(i));
-            if (ids.get(i) == raft.id || (progress != null && progress.takesShortcuts())) {
+            if (ids.get(i) == raft.id || (progress != null && progress.canUseShortcuts())) {
                 bits |= 1L << i;
             }
         }
@@ -108,10 +108,11 @@ final class LeaderShortcuts {
         if (!raft.config.oneRoundTrip()) {
             return Message.of(MessageType.HEARTBEAT).to(member);
         }
-        // An offer uses the index for the bits of the voters, and the log term for flags.
+        // This heartbeat also offers the shortcuts. Its index field carries the participants, and
+        // its log term field carries flags.
         return Notice.OFFER
                 .to(member)
-                .index(isSettled() ? takingPart() : 0)
+                .index(isConfigStable() ? participantBits() : 0)
                 .logTerm(
                         Notice.TAKES_TERM_PROPOSALS
                                 | (lag.allKeepUp() ? 0 : Notice.VOTER_IS_BEHIND));
@@ -123,44 +124,44 @@ final class LeaderShortcuts {
      * Declares the log up to {@code index}, which this leader has just stored, if the shortcuts are
      * in use and every voter will soon have it.
      */
-    void stored(long index) {
+    void maybeDeclare(long index) {
         if (!raft.config.oneRoundTrip()
                 || status() != ShortcutStatus.IN_USE
                 || !lag.allWillSoonHave(index)) {
             return;
         }
-        declared = index;
-        settledSince = raft.pendingConfIndex;
+        declaredIndex = index;
+        requiredAppliedIndex = raft.pendingConfIndex;
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
             Progress progress = members.at(i);
-            if (progress.takesShortcuts()
+            if (progress.canUseShortcuts()
                     && !progress.isLearner()
-                    && U64.lt(progress.sentCommit(), declared)) {
-                raft.send(declarationTo(members.id(i)));
-                progress.sentDeclared(declared);
+                    && U64.lt(progress.sentCommit(), declaredIndex)) {
+                raft.send(declarationTo(members.idAt(i)));
+                progress.setSentDeclaredIndex(declaredIndex);
             }
         }
     }
 
     private Message.Builder declarationTo(long member) {
-        // A declaration has settledSince in place of the log term.
+        // A declaration has requiredAppliedIndex in place of the log term.
         return Notice.LEADER_STORED
-                .to(member, raft.compose(MessageType.HEARTBEAT_RESP))
-                .index(declared)
-                .logTerm(settledSince);
+                .to(member, raft.reuseBuilder(MessageType.HEARTBEAT_RESP))
+                .index(declaredIndex)
+                .logTerm(requiredAppliedIndex);
     }
 
     /**
      * Whether a member finds the commit index by itself, so that the leader need not send it. That
-     * is only certain if the member and the leader are a majority. In larger clusters, it depends
-     * on other followers, which it may not hear.
+     * is only certain if the member and the leader are a majority. In larger clusters, the member
+     * needs reports from other followers, which may not reach it.
      */
     boolean commitsByItself(Progress progress) {
-        return progress.takesShortcuts()
+        return progress.canUseShortcuts()
                 && isMajorityWithLeader(progress)
-                && U64.ge(progress.sentDeclared(), raft.log.committed())
-                && U64.ge(progress.sentCommit(), settledSince);
+                && U64.ge(progress.sentDeclaredIndex(), raft.log.committed())
+                && U64.ge(progress.sentCommit(), requiredAppliedIndex);
     }
 
     private boolean isMajorityWithLeader(Progress member) {
@@ -174,14 +175,14 @@ final class LeaderShortcuts {
      * term and configuration as this leader. Returns false if the leader must still confirm the
      * read in the ordinary way.
      */
-    boolean helpsToConfirm(Message request) {
+    boolean answerFollowerRead(Message request) {
         Notice notice = Notice.of(request);
         // The request's log term is the follower's term, and its index is the follower's applied
         // index.
         if (notice == Notice.NONE
                 || !raft.config.oneRoundTrip()
                 || request.logTerm() != raft.term
-                || !isSettled()
+                || !isConfigStable()
                 || U64.lt(request.index(), raft.pendingConfIndex)) {
             return false;
         }
@@ -196,42 +197,45 @@ final class LeaderShortcuts {
      * Notes whether a member takes part in the shortcuts. Each response decides that anew, because
      * the member may have been restarted as an etcd or with other options.
      *
-     * @param position the number of the last read that had arrived when the heartbeat left
+     * @param readNumber the number of the last read that had arrived when the heartbeat left
      */
-    void stepHeartbeatResponse(Message m, Progress progress, long position) {
-        boolean accepts = Notice.of(m) == Notice.ACCEPTANCE;
+    void stepHeartbeatResponse(Message message, Progress progress, long readNumber) {
+        boolean accepts = Notice.of(message) == Notice.ACCEPTANCE;
         progress.setAcceptsShortcuts(accepts);
         if (accepts) {
-            progress.reportedForReads(position, m.index());
-            releaseHeld();
+            progress.recordStoredIndexAfterRead(readNumber, message.index());
+            releaseWaitingReads();
         }
     }
 
-    /** Responds to a read whose term is confirmed, now or once enough is committed. */
-    void confirmed(ReadOnly.Pending read) {
+    /**
+     * Responds to a read as soon as enough is committed. The leadership must be confirmed already.
+     */
+    void respondWhenCommitted(PendingReads.Read read) {
         if (!tryToRespond(read)) {
-            if (held.size() == HELD_MAX) {
-                held.removeFirst();
+            if (waitingReads.size() == WAITING_READS_MAX) {
+                waitingReads.removeFirst();
             }
-            held.addLast(read);
+            waitingReads.addLast(read);
         }
     }
 
     /** Responds to the waiting reads for which enough is committed now, in their order. */
-    void releaseHeld() {
-        while (!held.isEmpty() && tryToRespond(held.getFirst())) {
-            held.removeFirst();
+    void releaseWaitingReads() {
+        while (!waitingReads.isEmpty() && tryToRespond(waitingReads.getFirst())) {
+            waitingReads.removeFirst();
         }
     }
 
-    private boolean tryToRespond(ReadOnly.Pending read) {
+    private boolean tryToRespond(PendingReads.Read read) {
         long committed = raft.log.committed();
         // Wait while a follower may have committed more than this leader has.
-        if (U64.lt(committed, read.declared()) && U64.lt(committed, mayBeCommitted(read))) {
+        if (U64.lt(committed, read.declaredIndex())
+                && U64.lt(committed, highestPossibleCommit(read))) {
             return false;
         }
-        long index = U64.max(read.index(), U64.min(read.declared(), committed));
-        raft.leader().respondToRead(read.request(), index);
+        long index = U64.max(read.index(), U64.min(read.declaredIndex(), committed));
+        raft.leaderSteps().respondToRead(read.request(), index);
         return true;
     }
 
@@ -239,11 +243,11 @@ final class LeaderShortcuts {
      * The highest index that a majority can have stored when the read began. A voter that has not
      * reported since then may have stored everything.
      */
-    private long mayBeCommitted(ReadOnly.Pending read) {
+    private long highestPossibleCommit(PendingReads.Read read) {
         return voters().committedIndex(id -> {
             Progress progress = raft.progressOf(id);
-            return progress != null && progress.hasReportedFor(read.position())
-                    ? progress.reported()
+            return progress != null && progress.hasReportedSinceRead(read.number())
+                    ? progress.reportedStoredIndex()
                     : Majority.INFINITY;
         });
     }

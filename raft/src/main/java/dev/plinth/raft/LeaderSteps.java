@@ -20,7 +20,7 @@ final class LeaderSteps {
      * A reused list for the entries that {@link #appendEntries} has given their term and index.
      * Empty between calls.
      */
-    private final List<Entry> placed = new ArrayList<>();
+    private final List<Entry> entriesToAppend = new ArrayList<>();
 
     LeaderSteps(Raft raft) {
         this.raft = raft;
@@ -30,39 +30,39 @@ final class LeaderSteps {
         return raft;
     }
 
-    void step(Message m) throws RaftException {
-        switch (m.type()) {
+    void step(Message message) throws RaftException {
+        switch (message.type()) {
             case BEAT -> {
                 raft.leaderShortcuts.nextInterval();
                 broadcastHeartbeat();
             }
             case CHECK_QUORUM -> checkQuorum();
-            case PROP -> propose(m.entries());
-            case READ_INDEX -> readIndex(m);
+            case PROP -> propose(message.entries());
+            case READ_INDEX -> readIndex(message);
             case FORGET_LEADER -> {}
-            default -> stepFromMember(m);
+            default -> stepFromMember(message);
         }
     }
 
-    private void stepFromMember(Message m) {
-        Progress progress = raft.progressOf(m.from());
+    private void stepFromMember(Message message) {
+        Progress progress = raft.progressOf(message.from());
         if (progress == null) {
-            raft.out.debug("%x no progress available for %x", raft.id, m.from());
+            raft.logger.debug("%x no progress available for %x", raft.id, message.from());
             return;
         }
-        switch (m.type()) {
+        switch (message.type()) {
             case APP_RESP -> {
-                progress.responded();
-                if (m.reject()) {
-                    appendRejected(m, progress);
+                progress.recordResponse();
+                if (message.reject()) {
+                    handleAppendRejected(message, progress);
                 } else {
-                    appendAccepted(m.from(), m.index(), progress);
+                    handleAppendAccepted(message.from(), message.index(), progress);
                 }
             }
-            case HEARTBEAT_RESP -> stepHeartbeatResponse(m, progress);
-            case SNAP_STATUS -> snapshotStatus(m, progress);
-            case UNREACHABLE -> unreachable(m, progress);
-            case TRANSFER_LEADER -> transferLeader(m, progress);
+            case HEARTBEAT_RESP -> stepHeartbeatResponse(message, progress);
+            case SNAP_STATUS -> handleSnapshotStatus(message, progress);
+            case UNREACHABLE -> handleUnreachable(message, progress);
+            case TRANSFER_LEADER -> transferLeader(message, progress);
             default -> {}
         }
     }
@@ -75,14 +75,14 @@ final class LeaderSteps {
             own.setRecentActive(true);
         }
         if (!raft.tracker.isQuorumActive()) {
-            raft.out.warn("%x stepped down to follower since quorum is not active", raft.id);
+            raft.logger.warn("%x stepped down to follower since quorum is not active", raft.id);
             raft.config.metrics().quorumLost(raft.term);
             raft.becomeFollower(raft.term, Raft.NONE);
         }
         // The next check only counts responses that arrive from now on.
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
-            if (members.id(i) != raft.id) {
+            if (members.idAt(i) != raft.id) {
                 members.at(i).setRecentActive(false);
             }
         }
@@ -92,25 +92,25 @@ final class LeaderSteps {
 
     void propose(List<Entry> entries) throws RaftException {
         if (entries.isEmpty()) {
-            throw raft.out.fatal("%x stepped empty MsgProp", raft.id);
+            throw raft.logger.fatal("%x stepped empty MsgProp", raft.id);
         }
         if (raft.progressOf(raft.id) == null) {
             // This leader was removed, and only leads until the others notice.
-            throw dropped(entries);
+            throw dropProposals(entries);
         }
         if (raft.leadTransferee != Raft.NONE) {
-            raft.out.debug(
+            raft.logger.debug(
                     "%x [term %d] transfer leadership to %x is in progress; dropping proposal",
                     raft.id, raft.term, raft.leadTransferee);
-            throw dropped(entries);
+            throw dropProposals(entries);
         }
         if (!appendEntries(withAllowedConfChanges(entries))) {
-            throw dropped(entries);
+            throw dropProposals(entries);
         }
         broadcastAppend();
     }
 
-    private RaftException dropped(List<Entry> entries) {
+    private RaftException dropProposals(List<Entry> entries) {
         raft.config.metrics().proposalsDropped(entries.size());
         return new RaftException(RaftException.Reason.PROPOSAL_DROPPED);
     }
@@ -134,7 +134,7 @@ final class LeaderSteps {
                 raft.tracing.changedConf(change);
                 continue;
             }
-            raft.out.info(
+            raft.logger.info(
                     "%x ignoring conf change %s at config %s: %s",
                     raft.id,
                     change == null ? "of " + entry.dataLength() + " bytes" : describe(change),
@@ -162,7 +162,7 @@ final class LeaderSteps {
     String confChangeRefusal(ConfChangeV2 change) {
         long applied = raft.log.applied();
         if (U64.gt(raft.pendingConfIndex, applied)) {
-            return NodeLog.format(
+            return NodeLogger.format(
                     "possible unapplied conf change at index %d (applied to %d)",
                     raft.pendingConfIndex, applied);
         }
@@ -194,12 +194,12 @@ final class LeaderSteps {
      * Appends proposals to the log in the current term. Returns false if too much is uncommitted.
      * The leader also acknowledges the entries to itself. {@link Raft#send} holds that message back
      * until they are stored. If the application uses a {@link NodeOutput}, a call of {@link
-     * #storedOwn} replaces that message.
+     * #acknowledgeOwnEntries} replaces that message.
      */
     boolean appendEntries(List<Entry> proposals) {
         long payload = EntryList.payloadSize(proposals);
         if (!fitsUncommitted(payload)) {
-            raft.out.warn(
+            raft.logger.warn(
                     "%x appending new entries to log would exceed uncommitted entry size limit;"
                             + " dropping proposal",
                     raft.id);
@@ -212,18 +212,18 @@ final class LeaderSteps {
             lastIndex++;
             // An entry that was created here with the right term and index needs no copy. A decoded
             // ("contiguous") entry always gets one.
-            boolean isPlaced =
+            boolean isReusable =
                     entry.index() == lastIndex
                             && entry.term() == raft.term
                             && !entry.isContiguous();
-            placed.add(
-                    isPlaced
+            entriesToAppend.add(
+                    isReusable
                             ? entry
-                            : entry.placedAt(raft.term, lastIndex, raft.config.wireForm()));
+                            : entry.withTermAndIndex(raft.term, lastIndex, raft.config.wireForm()));
         }
-        raft.tracing.replicated(placed);
-        raft.log.append(placed);
-        placed.clear();
+        raft.tracing.replicated(entriesToAppend);
+        raft.log.append(entriesToAppend);
+        entriesToAppend.clear();
         if (raft.output == null) {
             raft.send(Message.of(MessageType.APP_RESP).to(raft.id).index(lastIndex));
         }
@@ -245,8 +245,8 @@ final class LeaderSteps {
     void broadcastAppend() {
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
-            if (members.id(i) != raft.id) {
-                maybeSendAppend(members.id(i), members.at(i), /* sendIfEmpty= */ true);
+            if (members.idAt(i) != raft.id) {
+                maybeSendAppend(members.idAt(i), members.at(i), /* sendIfEmpty= */ true);
             }
         }
     }
@@ -254,9 +254,9 @@ final class LeaderSteps {
     private void broadcastCommit() {
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
-            if (members.id(i) != raft.id) {
+            if (members.idAt(i) != raft.id) {
                 boolean needsCommitIndex = !raft.leaderShortcuts.commitsByItself(members.at(i));
-                maybeSendAppend(members.id(i), members.at(i), needsCommitIndex);
+                maybeSendAppend(members.idAt(i), members.at(i), needsCommitIndex);
             }
         }
     }
@@ -272,8 +272,7 @@ final class LeaderSteps {
             return false;
         }
         // Allow empty appends even if the window (the limit for unanswered appends) is full.
-        // Otherwise we would never notice that
-        // messages were lost.
+        // Otherwise we would never notice that messages were lost.
         boolean hasRoom =
                 progress.state() != ReplicationState.REPLICATE || !progress.isWindowFull();
         long prevTerm;
@@ -300,14 +299,14 @@ final class LeaderSteps {
             return false;
         }
         raft.send(
-                raft.compose(MessageType.APP)
+                raft.reuseBuilder(MessageType.APP)
                         .to(to)
                         .index(progress.next() - 1)
                         .logTerm(prevTerm)
                         .entries(entries)
                         .commit(raft.log.committed()));
         progress.sentEntries(entries.size(), EntryList.payloadSize(entries));
-        progress.sentCommit(raft.log.committed());
+        progress.setSentCommit(raft.log.committed());
         return true;
     }
 
@@ -329,7 +328,7 @@ final class LeaderSteps {
 
     private boolean maybeSendSnapshot(long to, Progress progress) {
         if (!progress.isRecentActive()) {
-            raft.out.debug("ignore sending snapshot to %x since it is not recently active", to);
+            raft.logger.debug("ignore sending snapshot to %x since it is not recently active", to);
             return false;
         }
         Snapshot snapshot;
@@ -337,18 +336,18 @@ final class LeaderSteps {
             snapshot = raft.log.snapshot();
         } catch (StorageException e) {
             if (e.reason() == StorageException.Reason.SNAPSHOT_TEMPORARILY_UNAVAILABLE) {
-                raft.out.debug(
+                raft.logger.debug(
                         "%x failed to send snapshot to %x because snapshot is temporarily"
                                 + " unavailable",
                         raft.id, to);
                 return false;
             }
-            throw raft.out.fatal("%s", e.reason());
+            throw raft.logger.fatal("%s", e.reason());
         }
         if (snapshot.isEmpty()) {
-            throw raft.out.fatal("need non-empty snapshot");
+            throw raft.logger.fatal("need non-empty snapshot");
         }
-        raft.out.debug(
+        raft.logger.debug(
                 "%x [firstindex: %d, commit: %d] sent snapshot[index: %d, term: %d] to %x [%s]",
                 raft.id,
                 raft.log.firstIndex(),
@@ -358,7 +357,8 @@ final class LeaderSteps {
                 to,
                 progress);
         progress.becomeSnapshot(snapshot.index());
-        raft.out.debug("%x paused sending replication messages to %x [%s]", raft.id, to, progress);
+        raft.logger.debug(
+                "%x paused sending replication messages to %x [%s]", raft.id, to, progress);
         raft.config.metrics().snapshotSent(to, snapshot.index());
         raft.send(Message.of(MessageType.SNAP).to(to).snapshot(snapshot));
         return true;
@@ -368,14 +368,14 @@ final class LeaderSteps {
         Bytes context = raft.readOnly.heartbeatContext();
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
-            if (members.id(i) != raft.id) {
+            if (members.idAt(i) != raft.id) {
                 long commit = heartbeatCommit(members.at(i));
                 raft.send(
                         raft.leaderShortcuts
-                                .heartbeatTo(members.id(i))
+                                .heartbeatTo(members.idAt(i))
                                 .commit(commit)
                                 .context(context));
-                members.at(i).sentCommit(commit);
+                members.at(i).setSentCommit(commit);
             }
         }
     }
@@ -390,38 +390,38 @@ final class LeaderSteps {
 
     // ---------------------------------------------------------------- responses
 
-    private void appendRejected(Message m, Progress progress) {
-        raft.out.debug(
+    private void handleAppendRejected(Message message, Progress progress) {
+        raft.logger.debug(
                 "%x received MsgAppResp(rejected, hint: (index %d, term %d)) from %x for index %d",
-                raft.id, m.rejectHint(), m.logTerm(), m.from(), m.index());
-        raft.config.metrics().appendRejected(m.from());
+                raft.id, message.rejectHint(), message.logTerm(), message.from(), message.index());
+        raft.config.metrics().appendRejected(message.from());
         // Both sides skip whole terms, so a long divergent tail only needs one probe per term.
         long hint =
-                m.logTerm() == 0
-                        ? m.rejectHint()
-                        : raft.log.findConflictByTerm(m.rejectHint(), m.logTerm());
-        if (!progress.maybeDecreaseTo(m.index(), hint)) {
+                message.logTerm() == 0
+                        ? message.rejectHint()
+                        : raft.log.findConflictByTerm(message.rejectHint(), message.logTerm());
+        if (!progress.maybeDecreaseTo(message.index(), hint)) {
             return;
         }
-        raft.out.debug("%x decreased progress of %x to [%s]", raft.id, m.from(), progress);
+        raft.logger.debug("%x decreased progress of %x to [%s]", raft.id, message.from(), progress);
         if (progress.state() == ReplicationState.REPLICATE) {
             progress.becomeProbe();
         }
-        maybeSendAppend(m.from(), progress, /* sendIfEmpty= */ true);
+        maybeSendAppend(message.from(), progress, /* sendIfEmpty= */ true);
     }
 
     /**
      * Counts the entries that this leader has stored itself, like an acknowledgement from a
      * follower.
      */
-    void storedOwn(long index) {
+    void acknowledgeOwnEntries(long index) {
         Progress own = raft.progressOf(raft.id);
         if (own != null) {
-            appendAccepted(raft.id, index, own);
+            handleAppendAccepted(raft.id, index, own);
         }
     }
 
-    private void appendAccepted(long from, long index, Progress progress) {
+    private void handleAppendAccepted(long from, long index, Progress progress) {
         // While we probe, a response that only repeats the match index counts too: it shows where
         // the logs agree.
         boolean hasAdvanced = progress.maybeUpdate(index);
@@ -433,7 +433,7 @@ final class LeaderSteps {
             case PROBE -> progress.becomeReplicate();
             case SNAPSHOT -> {
                 if (U64.ge(progress.match() + 1, raft.log.firstIndex())) {
-                    raft.out.debug(
+                    raft.logger.debug(
                             "%x recovered from needing snapshot, resumed sending replication"
                                     + " messages to %x [%s]",
                             raft.id, from, progress);
@@ -442,17 +442,17 @@ final class LeaderSteps {
             }
             case REPLICATE -> progress.freeWindowUpTo(index);
         }
-        boolean own = from == raft.id;
+        boolean isFromSelf = from == raft.id;
         if (maybeCommit()) {
             releasePendingReads();
             broadcastCommit();
-        } else if (!own
+        } else if (!isFromSelf
                 && progress.canBumpCommit(raft.log.committed())
                 && !raft.leaderShortcuts.commitsByItself(progress)) {
             maybeSendAppend(from, progress, /* sendIfEmpty= */ true);
         }
-        if (own) {
-            raft.leaderShortcuts.stored(index);
+        if (isFromSelf) {
+            raft.leaderShortcuts.maybeDeclare(index);
         } else {
             boolean sent = true;
             while (sent) {
@@ -460,7 +460,8 @@ final class LeaderSteps {
             }
         }
         if (from == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
-            raft.out.info("%x sent MsgTimeoutNow to %x after received MsgAppResp", raft.id, from);
+            raft.logger.info(
+                    "%x sent MsgTimeoutNow to %x after received MsgAppResp", raft.id, from);
             raft.send(Message.of(MessageType.TIMEOUT_NOW).to(from));
         }
     }
@@ -473,94 +474,97 @@ final class LeaderSteps {
         }
         raft.tracing.committed();
         raft.config.metrics().committed(before, raft.log.committed());
-        raft.leaderShortcuts.releaseHeld();
+        raft.leaderShortcuts.releaseWaitingReads();
         return true;
     }
 
-    private void stepHeartbeatResponse(Message m, Progress progress) {
-        progress.responded();
+    private void stepHeartbeatResponse(Message message, Progress progress) {
+        progress.recordResponse();
         progress.setFlowPaused(false);
         if (U64.lt(progress.match(), raft.log.lastIndex())
                 || progress.state() == ReplicationState.PROBE) {
-            maybeSendAppend(m.from(), progress, /* sendIfEmpty= */ true);
+            maybeSendAppend(message.from(), progress, /* sendIfEmpty= */ true);
         }
         // Reads are numbered, and a heartbeat's context has the number of the last read before it.
-        long position = U64.min(ReadOnly.positionIn(m.context()), raft.readOnly.position());
-        raft.leaderShortcuts.stepHeartbeatResponse(m, progress, position);
-        if (raft.config.readOnlyOption() != ReadOnlyOption.SAFE || m.context().isEmpty()) {
+        long readNumber =
+                U64.min(
+                        PendingReads.readNumberIn(message.context()),
+                        raft.readOnly.lastReadNumber());
+        raft.leaderShortcuts.stepHeartbeatResponse(message, progress, readNumber);
+        if (raft.config.readOnlyOption() != ReadOnlyOption.SAFE || message.context().isEmpty()) {
             return;
         }
-        raft.readOnly.recordAck(m.from(), position);
-        for (ReadOnly.Pending read : raft.readOnly.takeConfirmed(raft.tracker.config().voters())) {
-            raft.leaderShortcuts.confirmed(read);
+        raft.readOnly.recordAck(message.from(), readNumber);
+        for (PendingReads.Read read : raft.readOnly.takeConfirmed(raft.tracker.config().voters())) {
+            raft.leaderShortcuts.respondWhenCommitted(read);
         }
     }
 
-    private void snapshotStatus(Message m, Progress progress) {
+    private void handleSnapshotStatus(Message message, Progress progress) {
         if (progress.state() != ReplicationState.SNAPSHOT) {
             return;
         }
-        if (m.reject()) {
+        if (message.reject()) {
             progress.forgetPendingSnapshot();
         }
         progress.becomeProbe();
-        raft.out.debug(
-                m.reject()
+        raft.logger.debug(
+                message.reject()
                         ? "%x snapshot failed, resumed sending replication messages to %x [%s]"
                         : "%x snapshot succeeded, resumed sending replication messages to %x [%s]",
                 raft.id,
-                m.from(),
+                message.from(),
                 progress);
         // The next append waits for a sign of life: the member's own response to the snapshot or to
         // a heartbeat.
         progress.setFlowPaused(true);
     }
 
-    private void unreachable(Message m, Progress progress) {
+    private void handleUnreachable(Message message, Progress progress) {
         // The appends in flight are probably lost, so restart from the last known match.
         if (progress.state() == ReplicationState.REPLICATE) {
             progress.becomeProbe();
         }
-        raft.out.debug(
+        raft.logger.debug(
                 "%x failed to send message to %x because it is unreachable [%s]",
-                raft.id, m.from(), progress);
+                raft.id, message.from(), progress);
     }
 
     // ---------------------------------------------------------------- leader transfer
 
-    private void transferLeader(Message m, Progress progress) {
+    private void transferLeader(Message message, Progress progress) {
         if (progress.isLearner()) {
-            raft.out.debug("%x is learner. Ignored transferring leadership", raft.id);
+            raft.logger.debug("%x is learner. Ignored transferring leadership", raft.id);
             return;
         }
-        long transferee = m.from(); // this message names the wanted leader as its sender
+        long transferee = message.from(); // this message names the wanted leader as its sender
         long previous = raft.leadTransferee;
         if (previous != Raft.NONE) {
             if (previous == transferee) {
-                raft.out.info(
+                raft.logger.info(
                         "%x [term %d] transfer leadership to %x is in progress, ignores request to"
                                 + " same node %x",
                         raft.id, raft.term, transferee, transferee);
                 return;
             }
             raft.abortLeaderTransfer();
-            raft.out.info(
+            raft.logger.info(
                     "%x [term %d] abort previous transferring leadership to %x",
                     raft.id, raft.term, previous);
         }
         if (transferee == raft.id) {
-            raft.out.debug(
+            raft.logger.debug(
                     "%x is already leader. Ignored transferring leadership to self", raft.id);
             return;
         }
-        raft.out.info(
+        raft.logger.info(
                 "%x [term %d] starts to transfer leadership to %x", raft.id, raft.term, transferee);
         // The transfer must complete within one election timeout from now.
         raft.electionElapsed = 0;
         raft.leadTransferee = transferee;
         if (progress.match() == raft.log.lastIndex()) {
             raft.send(Message.of(MessageType.TIMEOUT_NOW).to(transferee));
-            raft.out.info(
+            raft.logger.info(
                     "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log",
                     raft.id, transferee, transferee);
         } else {
@@ -577,13 +581,13 @@ final class LeaderSteps {
      * responds to a single voter's reads immediately, possibly with a state from before the
      * restart.
      */
-    private void readIndex(Message m) {
+    private void readIndex(Message message) {
         if (!hasCommittedInTerm()) {
-            raft.pendingReads.add(m);
-        } else if (decidesAlone()) {
-            respondToRead(m, raft.log.committed());
-        } else if (!raft.leaderShortcuts.helpsToConfirm(m)) {
-            confirmRead(m);
+            raft.pendingReads.add(message);
+        } else if (isOnlyVoter()) {
+            respondToRead(message, raft.log.committed());
+        } else if (!raft.leaderShortcuts.answerFollowerRead(message)) {
+            confirmRead(message);
         }
     }
 
@@ -593,7 +597,7 @@ final class LeaderSteps {
      * voter. etcd does not check who the only voter is, and responds with an outdated index in this
      * case.
      */
-    private boolean decidesAlone() {
+    private boolean isOnlyVoter() {
         JointConfig voters = raft.tracker.config().voters();
         return voters.isSingleton() && voters.contains(raft.id);
     }
@@ -604,19 +608,21 @@ final class LeaderSteps {
 
     /**
      * Starts a round of heartbeats that confirms a read, or responds at once with lease-based
-     * reads. A request of this leader with {@code reject} set comes from {@link
-     * RawNode#confirmLeadership}, and need not wait for the entries that followers may commit by
-     * themselves ({@link LeaderShortcuts#declared}).
+     * reads.
      */
-    private void confirmRead(Message m) {
+    private void confirmRead(Message message) {
         if (raft.config.readOnlyOption() == ReadOnlyOption.LEASE_BASED) {
-            respondToRead(m, raft.log.committed());
+            respondToRead(message, raft.log.committed());
             return;
         }
-        boolean isOnlyAboutTerm = m.from() == raft.id && m.reject();
-        long declared = isOnlyAboutTerm ? 0 : raft.leaderShortcuts.declared();
-        raft.readOnly.add(raft.log.committed(), declared, m);
-        raft.readOnly.recordAck(raft.id, raft.readOnly.position());
+        // With the shortcuts, followers may commit by themselves up to the index that this leader
+        // has declared as stored, so a read must wait for that index. Requests from
+        // RawNode.confirmLeadership, which are marked with "reject", read no data and need not
+        // wait.
+        boolean isLeadershipCheck = message.from() == raft.id && message.reject();
+        long declared = isLeadershipCheck ? 0 : raft.leaderShortcuts.declaredIndex();
+        raft.readOnly.add(raft.log.committed(), declared, message);
+        raft.readOnly.recordAck(raft.id, raft.readOnly.lastReadNumber());
         broadcastHeartbeat();
     }
 
@@ -625,7 +631,7 @@ final class LeaderSteps {
             return;
         }
         if (!hasCommittedInTerm()) {
-            raft.out.error(
+            raft.logger.error(
                     "pending MsgReadIndex should be released only after first commit in current"
                             + " term");
             return;
@@ -659,8 +665,8 @@ final class LeaderSteps {
         } else {
             ProgressMap members = raft.tracker.progress();
             for (int i = 0; i < members.size(); i++) {
-                if (members.id(i) != raft.id) {
-                    maybeSendAppend(members.id(i), members.at(i), /* sendIfEmpty= */ false);
+                if (members.idAt(i) != raft.id) {
+                    maybeSendAppend(members.idAt(i), members.at(i), /* sendIfEmpty= */ false);
                 }
             }
         }

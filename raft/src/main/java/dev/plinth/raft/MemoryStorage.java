@@ -31,7 +31,7 @@ public final class MemoryStorage implements RaftStorage {
     private EntryChunks recent = new EntryChunks();
 
     /** Lets one thread at a time pack. Taken before this object's monitor. */
-    private final Object packing = new Object();
+    private final Object packLock = new Object();
 
     /**
      * How often entries were dropped or replaced. {@link #pack} uses this to notice such a change
@@ -227,8 +227,8 @@ public final class MemoryStorage implements RaftStorage {
      * not change what the log contains, and other threads can use the log while this method copies.
      */
     public void pack(long index) {
-        synchronized (packing) {
-            PackedEntries.Room room;
+        synchronized (packLock) {
+            PackedEntries.ReservedSpace reservedSpace;
             int countToPack;
             long removalsBefore;
             synchronized (this) {
@@ -240,16 +240,16 @@ public final class MemoryStorage implements RaftStorage {
                 if (countToPack == 0) {
                     return;
                 }
-                room = packed.reserve(recent.slice(0, countToPack, Long.MAX_VALUE));
+                reservedSpace = packed.reserve(recent.slice(0, countToPack, Long.MAX_VALUE));
                 removalsBefore = removals;
             }
-            room.fill();
+            reservedSpace.fill();
             synchronized (this) {
                 // If entries were dropped or replaced meanwhile, the copy may be outdated. Then
                 // nothing is packed until the next call.
                 if (removals == removalsBefore) {
-                    packed.add(room);
-                    recent.drop(countToPack);
+                    packed.add(reservedSpace);
+                    recent.dropFirst(countToPack);
                 }
             }
         }
@@ -278,8 +278,8 @@ public final class MemoryStorage implements RaftStorage {
         compactedTerm = termAt(lastDropped);
         compactedIndex = index;
         int packedDropped = Math.min(lastDropped + 1, packed.count());
-        packed.drop(packedDropped);
-        recent.drop(lastDropped + 1 - packedDropped);
+        packed.dropFirst(packedDropped);
+        recent.dropFirst(lastDropped + 1 - packedDropped);
     }
 
     /**

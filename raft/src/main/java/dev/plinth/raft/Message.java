@@ -24,21 +24,21 @@ public final class Message {
     private final long vote;
     private final List<Message> responses;
 
-    private Message(Builder b, MessageType messageType) {
+    private Message(Builder builder, MessageType messageType) {
         type = messageType;
-        to = b.to;
-        from = b.from;
-        term = b.term;
-        logTerm = b.logTerm;
-        index = b.index;
-        entries = b.entries;
-        commit = b.commit;
-        snapshot = b.snapshot;
-        reject = b.reject;
-        rejectHint = b.rejectHint;
-        context = b.context;
-        vote = b.vote;
-        responses = b.responses;
+        to = builder.to;
+        from = builder.from;
+        term = builder.term;
+        logTerm = builder.logTerm;
+        index = builder.index;
+        entries = builder.entries;
+        commit = builder.commit;
+        snapshot = builder.snapshot;
+        reject = builder.reject;
+        rejectHint = builder.rejectHint;
+        context = builder.context;
+        vote = builder.vote;
+        responses = builder.responses;
     }
 
     public static Builder of(MessageType type) {
@@ -47,21 +47,21 @@ public final class Message {
 
     /** Creates a builder with all fields of this message. */
     public Builder toBuilder() {
-        Builder b = new Builder(type);
-        b.to = to;
-        b.from = from;
-        b.term = term;
-        b.logTerm = logTerm;
-        b.index = index;
-        b.entries = entries;
-        b.commit = commit;
-        b.snapshot = snapshot;
-        b.reject = reject;
-        b.rejectHint = rejectHint;
-        b.context = context;
-        b.vote = vote;
-        b.responses = responses;
-        return b;
+        Builder builder = new Builder(type);
+        builder.to = to;
+        builder.from = from;
+        builder.term = term;
+        builder.logTerm = logTerm;
+        builder.index = index;
+        builder.entries = entries;
+        builder.commit = commit;
+        builder.snapshot = snapshot;
+        builder.reject = reject;
+        builder.rejectHint = rejectHint;
+        builder.context = context;
+        builder.vote = vote;
+        builder.responses = responses;
+        return builder;
     }
 
     public MessageType type() {

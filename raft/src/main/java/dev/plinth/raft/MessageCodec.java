@@ -32,22 +32,22 @@ final class MessageCodec {
 
     private MessageCodec() {}
 
-    static int size(Message m, WireForm form) {
+    static int size(Message message, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        int size = sizeThroughEntries(m, form);
-        size += scalarSize(m.commit(), writesZeros);
-        Snapshot snapshot = snapshotToWrite(m, writesZeros);
+        int size = sizeThroughEntries(message, form);
+        size += scalarSize(message.commit(), writesZeros);
+        Snapshot snapshot = snapshotToWrite(message, writesZeros);
         if (snapshot != null) {
             size += Wire.lengthDelimitedSize(snapshot.encodedSize(form));
         }
-        size += writesZeros || m.reject() ? 2 : 0; // a tag and a boolean
-        size += scalarSize(m.rejectHint(), writesZeros);
-        if (!m.context().isEmpty()) {
-            size += Wire.lengthDelimitedSize(m.context().length());
+        size += writesZeros || message.reject() ? 2 : 0; // a tag and a boolean
+        size += scalarSize(message.rejectHint(), writesZeros);
+        if (!message.context().isEmpty()) {
+            size += Wire.lengthDelimitedSize(message.context().length());
         }
-        size += scalarSize(m.vote(), /* writesZeros= */ false);
-        for (int i = 0; i < m.responses().size(); i++) {
-            Message response = m.responses().get(i);
+        size += scalarSize(message.vote(), /* writesZeros= */ false);
+        for (int i = 0; i < message.responses().size(); i++) {
+            Message response = message.responses().get(i);
             size += Wire.lengthDelimitedSize(size(response, form));
         }
         return size;
@@ -58,29 +58,31 @@ final class MessageCodec {
         return writesZeros || value != 0 ? Wire.fieldSize(value) : 0;
     }
 
-    private static @Nullable Snapshot snapshotToWrite(Message m, boolean writesZeros) {
-        return m.snapshot() == null && writesZeros ? Snapshot.EMPTY : m.snapshot();
+    private static @Nullable Snapshot snapshotToWrite(Message message, boolean writesZeros) {
+        return message.snapshot() == null && writesZeros ? Snapshot.EMPTY : message.snapshot();
     }
 
-    static int write(Message m, byte[] dst, int pos, WireForm form) {
-        pos = writeBeforeEntries(m, dst, pos, form);
-        List<Entry> entries = m.entries();
+    static int write(Message message, byte[] dst, int pos, WireForm form) {
+        pos = writeBeforeEntries(message, dst, pos, form);
+        List<Entry> entries = message.entries();
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
             pos = Wire.putLength(dst, pos, /* field= */ 7, entry.encodedSize());
             pos = entry.writeTo(dst, pos);
         }
-        return writeAfterEntries(m, dst, pos, form);
+        return writeAfterEntries(message, dst, pos, form);
     }
 
     /** Writes a message, and passes on the entries' data without copying it. */
-    static void write(Message m, GatherSink sink, WireForm form) {
+    static void write(Message message, GatherSink sink, WireForm form) {
         byte[] scratch = new byte[SCRATCH_SIZE];
-        sink.copy(scratch, 0, writeBeforeEntries(m, scratch, 0, form));
-        List<Entry> entries = m.entries();
+        sink.copy(scratch, 0, writeBeforeEntries(message, scratch, 0, form));
+        List<Entry> entries = message.entries();
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
             int pos = Wire.putLength(scratch, 0, /* field= */ 7, entry.encodedSize());
+            // A contiguous entry has its whole encoding in one piece. Any other needs its header
+            // written.
             if (entry.isContiguous()) {
                 Bytes encoded = entry.encoded();
                 sink.copy(scratch, 0, pos);
@@ -92,61 +94,61 @@ final class MessageCodec {
                 }
             }
         }
-        int tailSize = size(m, form) - sizeThroughEntries(m, form);
+        int tailSize = size(message, form) - sizeThroughEntries(message, form);
         byte[] tail = tailSize <= scratch.length ? scratch : new byte[tailSize];
-        sink.copy(tail, 0, writeAfterEntries(m, tail, 0, form));
+        sink.copy(tail, 0, writeAfterEntries(message, tail, 0, form));
     }
 
     /** Size of all fields from the type through the last entry. */
-    private static int sizeThroughEntries(Message m, WireForm form) {
+    private static int sizeThroughEntries(Message message, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        int size = Wire.fieldSize(m.type().number());
-        size += scalarSize(m.to(), writesZeros);
-        size += scalarSize(m.from(), writesZeros);
-        size += scalarSize(m.term(), writesZeros);
-        size += scalarSize(m.logTerm(), writesZeros);
-        size += scalarSize(m.index(), writesZeros);
-        List<Entry> entries = m.entries();
+        int size = Wire.fieldSize(message.type().number());
+        size += scalarSize(message.to(), writesZeros);
+        size += scalarSize(message.from(), writesZeros);
+        size += scalarSize(message.term(), writesZeros);
+        size += scalarSize(message.logTerm(), writesZeros);
+        size += scalarSize(message.index(), writesZeros);
+        List<Entry> entries = message.entries();
         for (int i = 0; i < entries.size(); i++) {
             size += Wire.lengthDelimitedSize(entries.get(i).encodedSize());
         }
         return size;
     }
 
-    private static int writeBeforeEntries(Message m, byte[] dst, int pos, WireForm form) {
+    private static int writeBeforeEntries(Message message, byte[] dst, int pos, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        // A proposal that is bound to one term is encoded with another type.
-        pos = Wire.putField(dst, pos, /* field= */ 1, TermProposal.typeOnWire(m).number());
-        pos = putScalar(dst, pos, /* field= */ 2, m.to(), writesZeros);
-        pos = putScalar(dst, pos, /* field= */ 3, m.from(), writesZeros);
-        pos = putScalar(dst, pos, /* field= */ 4, m.term(), writesZeros);
-        pos = putScalar(dst, pos, /* field= */ 5, m.logTerm(), writesZeros);
-        return putScalar(dst, pos, /* field= */ 6, m.index(), writesZeros);
+        // A proposal that is valid in only one term has another type on the wire; see TermProposal.
+        pos = Wire.putField(dst, pos, /* field= */ 1, TermProposal.typeOnWire(message).number());
+        pos = putScalar(dst, pos, /* field= */ 2, message.to(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 3, message.from(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 4, message.term(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 5, message.logTerm(), writesZeros);
+        return putScalar(dst, pos, /* field= */ 6, message.index(), writesZeros);
     }
 
-    private static int writeAfterEntries(Message m, byte[] dst, int pos, WireForm form) {
+    private static int writeAfterEntries(Message message, byte[] dst, int pos, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        pos = putScalar(dst, pos, /* field= */ 8, m.commit(), writesZeros);
-        Snapshot snapshot = snapshotToWrite(m, writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 8, message.commit(), writesZeros);
+        Snapshot snapshot = snapshotToWrite(message, writesZeros);
         if (snapshot != null) {
             pos = Wire.putLength(dst, pos, /* field= */ 9, snapshot.encodedSize(form));
             pos = snapshot.writeTo(dst, pos, form);
         }
-        pos = putScalar(dst, pos, /* field= */ 10, m.reject() ? 1 : 0, writesZeros);
-        pos = putScalar(dst, pos, /* field= */ 11, m.rejectHint(), writesZeros);
-        if (!m.context().isEmpty()) {
+        pos = putScalar(dst, pos, /* field= */ 10, message.reject() ? 1 : 0, writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 11, message.rejectHint(), writesZeros);
+        if (!message.context().isEmpty()) {
             pos =
                     Wire.putBytes(
                             dst,
                             pos,
                             /* field= */ 12,
-                            m.context().array(),
-                            m.context().offset(),
-                            m.context().length());
+                            message.context().array(),
+                            message.context().offset(),
+                            message.context().length());
         }
-        pos = putScalar(dst, pos, /* field= */ 13, m.vote(), /* writesZeros= */ false);
-        for (int i = 0; i < m.responses().size(); i++) {
-            Message response = m.responses().get(i);
+        pos = putScalar(dst, pos, /* field= */ 13, message.vote(), /* writesZeros= */ false);
+        for (int i = 0; i < message.responses().size(); i++) {
+            Message response = message.responses().get(i);
             pos = Wire.putLength(dst, pos, /* field= */ 14, size(response, form));
             pos = write(response, dst, pos, form);
         }
@@ -168,10 +170,10 @@ final class MessageCodec {
     }
 
     /**
-     * Decodes a message with the builder {@code m}, which must be new or cleared. {@code depth} is
-     * 0, except for responses nested in another message.
+     * Decodes a message with {@code builder}, which must be new or cleared. {@code depth} is 0,
+     * except for responses nested in another message.
      */
-    static Message decode(WireReader in, byte[] array, Message.Builder m, int depth)
+    static Message decode(WireReader in, byte[] array, Message.Builder builder, int depth)
             throws RaftDecodeException {
         if (depth > NESTING_MAX) {
             throw new RaftDecodeException("raftpb.Message: responses nested deeper than " + depth);
@@ -182,39 +184,40 @@ final class MessageCodec {
         while (in.next()) {
             switch (in.field()) {
                 case 1 -> type = MessageType.ofNumber(in.number());
-                case 2 -> m.to(in.number());
-                case 3 -> m.from(in.number());
-                case 4 -> m.term(in.number());
-                case 5 -> m.logTerm(in.number());
-                case 6 -> m.index(in.number());
+                case 2 -> builder.to(in.number());
+                case 3 -> builder.from(in.number());
+                case 4 -> builder.term(in.number());
+                case 5 -> builder.logTerm(in.number());
+                case 6 -> builder.index(in.number());
                 case 7 -> {
-                    in.delimited();
-                    entries = with(entries, Entry.decode(array, in.start(), in.length()));
+                    in.readLengthDelimited();
+                    entries = append(entries, Entry.decode(array, in.start(), in.length()));
                 }
-                case 8 -> m.commit(in.number());
-                case 9 -> m.snapshot(snapshot(in, array));
-                case 10 -> m.reject(in.bool());
-                case 11 -> m.rejectHint(in.number());
-                case 12 -> m.context(in.bytes());
-                case 13 -> m.vote(in.number());
-                case 14 -> responses = with(responses, decode(in.message(NAME), array, depth + 1));
+                case 8 -> builder.commit(in.number());
+                case 9 -> builder.snapshot(decodeSnapshot(in, array));
+                case 10 -> builder.reject(in.bool());
+                case 11 -> builder.rejectHint(in.number());
+                case 12 -> builder.context(in.bytes());
+                case 13 -> builder.vote(in.number());
+                case 14 ->
+                        responses = append(responses, decode(in.message(NAME), array, depth + 1));
                 default -> in.skip();
             }
         }
         if (!entries.isEmpty()) {
-            m.entries(List.copyOf(entries));
+            builder.entries(List.copyOf(entries));
         }
         if (!responses.isEmpty()) {
-            m.responses(List.copyOf(responses));
+            builder.responses(List.copyOf(responses));
         }
-        return m.build(TermProposal.typeOf(type, m));
+        return builder.build(TermProposal.typeOf(type, builder));
     }
 
     /**
-     * Returns the list with one more element; may modify {@code list}. Most lists never get a
-     * second element, so only that one creates a list that can grow.
+     * Returns the list with one more element; may modify {@code list}. Most lists have a single
+     * element, so an {@code ArrayList} is only created for the second.
      */
-    private static <T> List<T> with(List<T> list, T element) {
+    private static <T> List<T> append(List<T> list, T element) {
         if (list.isEmpty()) {
             return List.of(element);
         }
@@ -223,9 +226,9 @@ final class MessageCodec {
         return growing;
     }
 
-    private static @Nullable Snapshot snapshot(WireReader in, byte[] array)
+    private static @Nullable Snapshot decodeSnapshot(WireReader in, byte[] array)
             throws RaftDecodeException {
-        in.delimited();
+        in.readLengthDelimited();
         int end = in.start() + in.length();
         return Arrays.equals(array, in.start(), end, NO_SNAPSHOT, 0, NO_SNAPSHOT.length)
                 ? null

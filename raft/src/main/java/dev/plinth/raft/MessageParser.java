@@ -8,7 +8,7 @@ public final class MessageParser {
     private final byte[] array;
     private final WireReader in;
 
-    /** Its type is a placeholder for that of each decoded message. */
+    /** The type HUP is only a placeholder: each decoded message gets its own type. */
     private final Message.Builder builder = Message.of(MessageType.HUP);
 
     /** Creates a parser for the messages that the caller puts at the start of this array. */

@@ -70,7 +70,7 @@ public enum MessageType {
      * sender's current term. A pre-vote asks about the next term, which its sender has not entered
      * yet, and a granted vote repeats the term of the request.
      */
-    boolean isVoting() {
+    boolean isVoteMessage() {
         return this == VOTE || this == VOTE_RESP || this == PRE_VOTE || this == PRE_VOTE_RESP;
     }
 

@@ -82,7 +82,7 @@ public final class NodeOutput {
         UnstableLog unstable = raft.log.unstable();
         takenHardState = raft.hardState();
         Message.Builder append =
-                raft.compose(MessageType.STORAGE_APPEND)
+                raft.reuseBuilder(MessageType.STORAGE_APPEND)
                         .to(RawNode.LOCAL_APPEND_THREAD)
                         .from(raft.id)
                         .hardState(takenHardState)
@@ -90,8 +90,9 @@ public final class NodeOutput {
                         .snapshot(raft.log.nextUnstableSnapshot())
                         .responses(take(raft.messagesAfterAppend()));
         if (unstable.hasEntries()) {
-            // Name the last entry of the log even if this write has no entries. The write that had
-            // them may be from an earlier term, whose confirmation the node ignores.
+            // Name the last entry of the log even if this write has no entries. The unstable
+            // entries may have been written in an earlier term, and the node ignores the
+            // confirmation of such a write.
             append.index(raft.log.lastIndex()).logTerm(raft.log.lastTerm());
         }
         unstable.acceptInProgress();
@@ -99,8 +100,8 @@ public final class NodeOutput {
     }
 
     /**
-     * The hard state, if nothing but its commit index is left to store; otherwise null. Store it
-     * after the earlier appends. It needs no sync, and the node needs no report.
+     * Returns the hard state if only its commit index is left to store; otherwise null. Store it
+     * after the earlier appends. It needs neither a sync nor a call of {@link #stored}.
      */
     public @Nullable HardState takeCommit() {
         if (raft.log.committed() == takenHardState.commit() || hasAppend()) {
@@ -147,7 +148,7 @@ public final class NodeOutput {
             if (response.to() != raft.id) {
                 outgoing.add(response);
             } else if (raft.progressOf(raft.id) != null) {
-                stepOwn(response);
+                stepOwnVote(response);
             }
         }
         Snapshot snapshot = append.snapshot();
@@ -159,15 +160,15 @@ public final class NodeOutput {
             }
         } else if (append.index() != 0 || snapshot != null) {
             if (raft.role == Role.LEADER && append.index() != 0) {
-                raft.leader().storedOwn(append.index());
+                raft.leaderSteps().acknowledgeOwnEntries(append.index());
             }
-            raft.stored(append);
+            raft.handleStored(append);
             raft.advanceShortcuts(); // a follower may now commit entries or complete reads
         }
     }
 
     /** Delivers a candidate's vote for itself, which had to wait until it was stored. */
-    private void stepOwn(Message vote) {
+    private void stepOwnVote(Message vote) {
         try {
             raft.step(vote);
         } catch (RaftException e) {
@@ -177,7 +178,7 @@ public final class NodeOutput {
 
     /** Reports that a result of {@link #takeCommitted} is applied. Report them in their order. */
     public void applied(List<Entry> entries) {
-        raft.applied(entries);
+        raft.handleApplied(entries);
         raft.advanceShortcuts();
     }
 }

@@ -76,36 +76,47 @@ final class NodeTracing {
         }
     }
 
-    void sent(Message m) {
+    void sent(Message message) {
         if (tracer == null) {
             return;
         }
-        switch (m.type()) {
+        switch (message.type()) {
             case APP, HEARTBEAT ->
-                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_REQUEST, m, /* change= */ null);
+                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_REQUEST, message, /* change= */ null);
             case APP_RESP, HEARTBEAT_RESP ->
-                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_RESPONSE, m, /* change= */ null);
-            case SNAP -> emit(TraceEvent.Name.SEND_SNAPSHOT, m, /* change= */ null);
-            case VOTE -> emit(TraceEvent.Name.SEND_REQUEST_VOTE_REQUEST, m, /* change= */ null);
+                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_RESPONSE, message, /* change= */ null);
+            case SNAP -> emit(TraceEvent.Name.SEND_SNAPSHOT, message, /* change= */ null);
+            case VOTE ->
+                    emit(TraceEvent.Name.SEND_REQUEST_VOTE_REQUEST, message, /* change= */ null);
             case VOTE_RESP ->
-                    emit(TraceEvent.Name.SEND_REQUEST_VOTE_RESPONSE, m, /* change= */ null);
+                    emit(TraceEvent.Name.SEND_REQUEST_VOTE_RESPONSE, message, /* change= */ null);
             default -> {}
         }
     }
 
-    void received(Message m) {
+    void received(Message message) {
         if (tracer == null) {
             return;
         }
-        switch (m.type()) {
+        switch (message.type()) {
             case APP, HEARTBEAT ->
-                    emit(TraceEvent.Name.RECEIVE_APPEND_ENTRIES_REQUEST, m, /* change= */ null);
+                    emit(
+                            TraceEvent.Name.RECEIVE_APPEND_ENTRIES_REQUEST,
+                            message,
+                            /* change= */ null);
             case APP_RESP, HEARTBEAT_RESP ->
-                    emit(TraceEvent.Name.RECEIVE_APPEND_ENTRIES_RESPONSE, m, /* change= */ null);
-            case SNAP -> emit(TraceEvent.Name.RECEIVE_SNAPSHOT, m, /* change= */ null);
-            case VOTE -> emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_REQUEST, m, /* change= */ null);
+                    emit(
+                            TraceEvent.Name.RECEIVE_APPEND_ENTRIES_RESPONSE,
+                            message,
+                            /* change= */ null);
+            case SNAP -> emit(TraceEvent.Name.RECEIVE_SNAPSHOT, message, /* change= */ null);
+            case VOTE ->
+                    emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_REQUEST, message, /* change= */ null);
             case VOTE_RESP ->
-                    emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_RESPONSE, m, /* change= */ null);
+                    emit(
+                            TraceEvent.Name.RECEIVE_REQUEST_VOTE_RESPONSE,
+                            message,
+                            /* change= */ null);
             default -> {}
         }
     }

@@ -1,13 +1,13 @@
 package dev.plinth.raft;
 
 /**
- * The additional meaning that a raft message can have between members that use the shortcuts of
- * {@link RaftConfig#oneRoundTrip}. With them, followers commit entries and confirm reads by
- * themselves. Each constant says how it uses the message's fields {@link Message#index} ("the
- * index") and {@link Message#logTerm} ("the log term").
+ * A tag that gives a raft message an additional meaning. Members use notices for the
+ * <em>shortcuts</em> of {@link RaftConfig#oneRoundTrip}, with which followers commit entries and
+ * confirm reads by themselves. Each constant says how it uses the message's fields {@link
+ * Message#index} ("the index") and {@link Message#logTerm} ("the log term").
  *
- * <p>The shortcuts add no message type. They set {@link Message#rejectHint}, which etcd's protocol
- * uses only in rejected appends, to the number of one of these constants. A notice that does not
+ * <p>The shortcuts add no message type. They store the notice's number in {@link
+ * Message#rejectHint}, which etcd's protocol uses only in rejected appends. A notice that does not
  * belong to an ordinary message travels as a heartbeat response, which every follower and candidate
  * of etcd ignores. So a notice is harmless even if its receiver was replaced by an etcd a moment
  * ago.
@@ -27,10 +27,10 @@ enum Notice {
     ACCEPTANCE(2),
 
     /**
-     * From the leader: followers may commit up to the index, which it has stored. The log term
-     * holds the index of an entry that they must have applied first, because it may change the
-     * configuration. As a response to {@link #READ}, it has the read's context and the leader's
-     * commit index.
+     * From the leader: it has stored its log up to the index, and followers may commit that far.
+     * The log term is reused for a second index: followers must first apply the log up to there, so
+     * that they have the leader's configuration. As a response to {@link #READ}, the message also
+     * has the read's context and the leader's commit index.
      */
     LEADER_STORED(3),
 
@@ -59,11 +59,12 @@ enum Notice {
     READ_BOTH_WAYS(7);
 
     /**
-     * The leader sends no {@link #LEADER_STORED} for new entries, because a voter does not keep up.
+     * A flag of {@link #OFFER}: the leader sends no {@link #LEADER_STORED} for new entries, because
+     * a voter does not keep up.
      */
     static final long VOTER_IS_BEHIND = 1;
 
-    /** The leader understands a {@link TermProposal}. */
+    /** A flag of {@link #OFFER}: the leader understands a {@link TermProposal}. */
     static final long TAKES_TERM_PROPOSALS = 2;
 
     private static final Notice[] VALUES = values();
@@ -75,14 +76,14 @@ enum Notice {
     }
 
     /** The notice that a message carries; {@link #NONE} for an ordinary message. */
-    static Notice of(Message m) {
-        long number = m.rejectHint();
+    static Notice of(Message message) {
+        long number = message.rejectHint();
         Notice notice = number > 0 && number < VALUES.length ? VALUES[(int) number] : NONE;
-        return notice.carrier() == m.type() ? notice : NONE;
+        return notice.messageType() == message.type() ? notice : NONE;
     }
 
     /** The type of the messages that carry this notice. */
-    private MessageType carrier() {
+    private MessageType messageType() {
         return switch (this) {
             case OFFER -> MessageType.HEARTBEAT;
             case READ, READ_BOTH_WAYS -> MessageType.READ_INDEX;
@@ -91,17 +92,17 @@ enum Notice {
     }
 
     /** Whether the message has no meaning in etcd's protocol. */
-    boolean standsAlone() {
+    boolean isShortcutOnly() {
         return this == LEADER_STORED || this == STORED || this == QUESTION;
     }
 
     /** Begins a message with this notice to a member. */
     Message.Builder to(long member) {
-        return to(member, Message.of(carrier()));
+        return to(member, Message.of(messageType()));
     }
 
     /** Begins a message with this notice to a member, reusing an empty builder. */
     Message.Builder to(long member, Message.Builder builder) {
-        return builder.type(carrier()).rejectHint(number).to(member);
+        return builder.type(messageType()).rejectHint(number).to(member);
     }
 }

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * an entry copies it. Positions count from the first remaining entry. Not thread-safe.
  */
 final class PackedEntries {
-    private static final int SHIFT = 16;
-    static final int BLOCK_BYTES = 1 << SHIFT;
+    private static final int BLOCK_SHIFT = 16;
+    static final int BLOCK_BYTES = 1 << BLOCK_SHIFT;
     private static final int SLOTS_MIN = 64;
 
     /** The first block contains {@link #begin}. An entry may continue in the next block. */
@@ -49,10 +49,10 @@ final class PackedEntries {
     }
 
     int size(int position) {
-        return (int) (start(position + 1) - start(position));
+        return (int) (startOffset(position + 1) - startOffset(position));
     }
 
-    private long start(int position) {
+    private long startOffset(int position) {
         return position == 0 ? begin : ends[slot(position - 1)];
     }
 
@@ -66,9 +66,9 @@ final class PackedEntries {
      */
     Entry get(int position) {
         byte[] encoded = new byte[size(position)];
-        long from = start(position);
+        long from = startOffset(position);
         for (int done = 0; done < encoded.length; ) {
-            int inBlock = inBlock(from + done);
+            int inBlock = offsetInBlock(from + done);
             int part = Math.min(encoded.length - done, BLOCK_BYTES - inBlock);
             System.arraycopy(blocks.get(blockOf(from + done)), inBlock, encoded, done, part);
             done += part;
@@ -81,36 +81,34 @@ final class PackedEntries {
     }
 
     private int blockOf(long offset) {
-        return (int) ((offset >> SHIFT) - (begin >> SHIFT));
+        return (int) ((offset >> BLOCK_SHIFT) - (begin >> BLOCK_SHIFT));
     }
 
-    private static int inBlock(long offset) {
+    private static int offsetInBlock(long offset) {
         return (int) offset & (BLOCK_BYTES - 1);
     }
 
     /**
-     * Sets aside space at the end for these entries. The caller fills it, and then passes it to
-     * {@link #add}. Only one such room may be in use at a time.
+     * Reserves space at the end for these entries. The caller fills it, and then passes it to
+     * {@link #add}. Only one such space may be in use at a time.
      */
-    Room reserve(List<Entry> entries) {
+    ReservedSpace reserve(List<Entry> entries) {
         int first = blockOf(end);
         byte[] @Nullable [] targets =
                 new byte[blockOf(end + EntryList.encodedSize(entries) - 1) - first + 1][];
         for (int i = 0; i < targets.length; i++) {
             targets[i] = first + i < blocks.size() ? blocks.get(first + i) : spareBlocks.pollLast();
         }
-        return new Room(entries, targets, inBlock(end));
+        return new ReservedSpace(entries, targets, offsetInBlock(end));
     }
 
-    /**
-     * Adds the entries of a room that is filled. Nothing may have changed since it was reserved.
-     */
-    void add(Room room) {
+    /** Adds the entries of a filled space. Nothing may have changed since it was reserved. */
+    void add(ReservedSpace space) {
         // Skip the targets that are in the list already.
-        for (int i = blocks.size() - blockOf(end); i < room.targets.length; i++) {
-            blocks.add(room.target(i));
+        for (int i = blocks.size() - blockOf(end); i < space.targets.length; i++) {
+            blocks.add(space.target(i));
         }
-        for (Entry entry : room.entries) {
+        for (Entry entry : space.entries) {
             if (count == ends.length) {
                 ends = doubled(ends);
                 terms = doubled(terms);
@@ -126,19 +124,19 @@ final class PackedEntries {
     /**
      * The space that is reserved for some entries. Nobody reads there, so filling it needs no lock.
      */
-    static final class Room {
+    static final class ReservedSpace {
         private final List<Entry> entries;
 
         /** The blocks to write to. A null stands for a block that is not allocated yet. */
         private final byte[] @Nullable [] targets;
 
         /** Where to write next, counted from the start of the first target. */
-        private long position;
+        private long writeOffset;
 
-        private Room(List<Entry> entries, byte[] @Nullable [] targets, int position) {
+        private ReservedSpace(List<Entry> entries, byte[] @Nullable [] targets, int writeOffset) {
             this.entries = entries;
             this.targets = targets;
-            this.position = position;
+            this.writeOffset = writeOffset;
         }
 
         void fill() {
@@ -156,11 +154,11 @@ final class PackedEntries {
 
         private void write(byte[] source, int offset, int length) {
             for (int done = 0; done < length; ) {
-                int part = Math.min(length - done, BLOCK_BYTES - inBlock(position));
-                byte[] block = target((int) (position >> SHIFT));
-                System.arraycopy(source, offset + done, block, inBlock(position), part);
+                int part = Math.min(length - done, BLOCK_BYTES - offsetInBlock(writeOffset));
+                byte[] block = target((int) (writeOffset >> BLOCK_SHIFT));
+                System.arraycopy(source, offset + done, block, offsetInBlock(writeOffset), part);
                 done += part;
-                position += part;
+                writeOffset += part;
             }
         }
 
@@ -183,13 +181,13 @@ final class PackedEntries {
 
     /** Keeps only the first {@code kept} entries. */
     void truncate(int kept) {
-        end = start(kept);
+        end = startOffset(kept);
         count = kept;
     }
 
     /** Removes the first {@code dropped} entries. */
-    void drop(int dropped) {
-        long newBegin = start(dropped);
+    void dropFirst(int dropped) {
+        long newBegin = startOffset(dropped);
         List<byte[]> freed = blocks.subList(0, blockOf(newBegin));
         spareBlocks.addAll(freed);
         freed.clear();
@@ -203,7 +201,7 @@ final class PackedEntries {
     }
 
     /** The memory of all blocks, including the spare ones. */
-    long reservedBytes() {
+    long allocatedBytes() {
         return (long) (blocks.size() + spareBlocks.size()) * BLOCK_BYTES;
     }
 }

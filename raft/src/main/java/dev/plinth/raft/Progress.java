@@ -19,8 +19,8 @@ final class Progress {
     private long next;
 
     /**
-     * The last commit index sent to the member. If the leader has to send entries again, this is
-     * lowered to the last entry that it does not send again.
+     * The last commit index sent to the member. When {@link #next} moves back, this is capped at
+     * {@code next - 1}.
      */
     private long sentCommit;
 
@@ -42,31 +42,31 @@ final class Progress {
     private boolean acceptsShortcuts;
 
     /**
-     * The last index up to which the member was told that it may commit by itself; see {@link
-     * LeaderShortcuts}.
+     * The last <em>declared index</em> sent to the member: the index up to which it may commit by
+     * itself. See {@link LeaderShortcuts}.
      */
-    private long sentDeclared;
+    private long sentDeclaredIndex;
 
     /**
      * The highest index that the member has reported as stored in this term, for the shortcuts.
      * Followers track this for each other too.
      */
-    private long reported;
+    private long reportedStoredIndex;
 
     /**
      * The number of the last read that had begun before the member's latest report of its stored
-     * index. {@link ReadOnly} numbers the leader's reads.
+     * index. {@link PendingReads} numbers the leader's reads.
      */
-    private long reportedPosition;
+    private long lastReadBeforeReport;
 
     /** Heartbeat intervals that have begun since the member's last response. */
     private long silentIntervals;
 
     /** Payload that the member has acknowledged in this heartbeat interval. */
-    private long bytesStored;
+    private long bytesAcked;
 
     /** Payload that the member has acknowledged in the previous heartbeat interval. */
-    private long bytesStoredBefore;
+    private long bytesAckedInPreviousInterval;
 
     private boolean learner;
     private final Inflights inflights;
@@ -87,12 +87,12 @@ final class Progress {
         copy.recentActive = recentActive;
         copy.flowPaused = flowPaused;
         copy.acceptsShortcuts = acceptsShortcuts;
-        copy.sentDeclared = sentDeclared;
-        copy.reported = reported;
-        copy.reportedPosition = reportedPosition;
+        copy.sentDeclaredIndex = sentDeclaredIndex;
+        copy.reportedStoredIndex = reportedStoredIndex;
+        copy.lastReadBeforeReport = lastReadBeforeReport;
         copy.silentIntervals = silentIntervals;
-        copy.bytesStored = bytesStored;
-        copy.bytesStoredBefore = bytesStoredBefore;
+        copy.bytesAcked = bytesAcked;
+        copy.bytesAckedInPreviousInterval = bytesAckedInPreviousInterval;
         return copy;
     }
 
@@ -103,12 +103,12 @@ final class Progress {
         sentCommit = 0;
         recentActive = false;
         acceptsShortcuts = false;
-        sentDeclared = 0;
-        reported = 0;
-        reportedPosition = 0;
+        sentDeclaredIndex = 0;
+        reportedStoredIndex = 0;
+        lastReadBeforeReport = 0;
         silentIntervals = 0;
-        bytesStored = 0;
-        bytesStoredBefore = 0;
+        bytesAcked = 0;
+        bytesAckedInPreviousInterval = 0;
         resetState(ReplicationState.PROBE);
     }
 
@@ -148,7 +148,7 @@ final class Progress {
     }
 
     /** Notes that the member has responded to an append or a heartbeat. */
-    void responded() {
+    void recordResponse() {
         recentActive = true;
         silentIntervals = 0;
     }
@@ -156,8 +156,8 @@ final class Progress {
     /** Begins the next heartbeat interval. */
     void nextInterval() {
         silentIntervals++;
-        bytesStoredBefore = bytesStored;
-        bytesStored = 0;
+        bytesAckedInPreviousInterval = bytesAcked;
+        bytesAcked = 0;
     }
 
     long silentIntervals() {
@@ -165,12 +165,12 @@ final class Progress {
     }
 
     long bytesInFlight() {
-        return inflights.size();
+        return inflights.totalBytes();
     }
 
     /** Payload that the member has acknowledged in this heartbeat interval and the one before. */
-    long bytesStoredLately() {
-        return bytesStored + bytesStoredBefore;
+    long bytesAckedRecently() {
+        return bytesAcked + bytesAckedInPreviousInterval;
     }
 
     void setLearner(boolean value) {
@@ -235,7 +235,7 @@ final class Progress {
         }
     }
 
-    void sentCommit(long commit) {
+    void setSentCommit(long commit) {
         sentCommit = commit;
     }
 
@@ -248,40 +248,41 @@ final class Progress {
     }
 
     /**
-     * Whether the member uses the shortcuts and keeps up, so that their messages are of use to it.
+     * Whether the member has accepted the shortcuts and keeps up with the log. Only then can it use
+     * the shortcuts' messages.
      */
-    boolean takesShortcuts() {
+    boolean canUseShortcuts() {
         return acceptsShortcuts && state == ReplicationState.REPLICATE;
     }
 
-    void sentDeclared(long index) {
-        sentDeclared = index;
+    void setSentDeclaredIndex(long index) {
+        sentDeclaredIndex = index;
     }
 
-    long sentDeclared() {
-        return sentDeclared;
+    long sentDeclaredIndex() {
+        return sentDeclaredIndex;
     }
 
-    void reportedStored(long index) {
-        reported = U64.max(reported, index);
+    void recordStoredIndex(long index) {
+        reportedStoredIndex = U64.max(reportedStoredIndex, index);
     }
 
     /**
-     * Records that the member has stored the log up to {@code index}, as it has reported after the
-     * reads up to number {@code position} had begun.
+     * Records the member's report that it has stored the log up to {@code index}. The member sent
+     * the report after read number {@code readNumber} had begun.
      */
-    void reportedForReads(long position, long index) {
-        reportedStored(index);
-        reportedPosition = U64.max(reportedPosition, position);
+    void recordStoredIndexAfterRead(long readNumber, long index) {
+        recordStoredIndex(index);
+        lastReadBeforeReport = U64.max(lastReadBeforeReport, readNumber);
     }
 
-    long reported() {
-        return reported;
+    long reportedStoredIndex() {
+        return reportedStoredIndex;
     }
 
     /** Whether the member has reported its stored index since the read with this number began. */
-    boolean hasReportedFor(long position) {
-        return U64.ge(reportedPosition, position);
+    boolean hasReportedSinceRead(long readNumber) {
+        return U64.ge(lastReadBeforeReport, readNumber);
     }
 
     /** Whether the member could commit more if it knew this commit index. */
@@ -327,9 +328,9 @@ final class Progress {
     }
 
     void freeWindowUpTo(long index) {
-        long before = inflights.size();
+        long before = inflights.totalBytes();
         inflights.freeUpTo(index);
-        bytesStored += before - inflights.size();
+        bytesAcked += before - inflights.totalBytes();
     }
 
     /** Whether the leader must wait for a response before it sends more. */

@@ -31,7 +31,7 @@ final class ProgressMap {
         return size;
     }
 
-    long id(int i) {
+    long idAt(int i) {
         return ids[i];
     }
 

@@ -8,7 +8,8 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * Holds a raft node's active configuration, what the leader knows about each member, and the votes
- * in the current election.
+ * in the current election. From these, it computes the highest index that a quorum has stored,
+ * whether a quorum is active, and the election's result.
  */
 final class ProgressTracker {
     private final Map<Long, Boolean> votes = new HashMap<>();
@@ -30,8 +31,8 @@ final class ProgressTracker {
     }
 
     private long matchOf(long id) {
-        Progress p = progress.get(id);
-        return p == null ? 0 : p.match();
+        Progress peerProgress = progress.get(id);
+        return peerProgress == null ? 0 : peerProgress.match();
     }
 
     /** The highest index that a quorum of the voters has stored. */
@@ -43,8 +44,10 @@ final class ProgressTracker {
     boolean isQuorumActive() {
         return config.voters()
                         .voteResult(id -> {
-                            Progress p = progress.get(id);
-                            return p != null && p.isRecentActive() ? Vote.YES : Vote.NO;
+                            Progress peerProgress = progress.get(id);
+                            return peerProgress != null && peerProgress.isRecentActive()
+                                    ? Vote.YES
+                                    : Vote.NO;
                         })
                 == VoteResult.WON;
     }
@@ -78,7 +81,7 @@ final class ProgressTracker {
     int countVotes(boolean granted) {
         int count = 0;
         for (int i = 0; i < progress.size(); i++) {
-            Boolean vote = votes.get(progress.id(i));
+            Boolean vote = votes.get(progress.idAt(i));
             if (!progress.at(i).isLearner() && vote != null && vote == granted) {
                 count++;
             }

@@ -22,15 +22,14 @@ final class Raft {
 
     final RaftConfig config;
 
-    /** The logger for messages to the operator. */
-    final NodeLog out;
+    final NodeLogger logger;
 
     final long id;
     final RaftLog log;
     final ProgressTracker tracker = new ProgressTracker();
 
     /** The reads for which this leader is confirming its term. */
-    final ReadOnly readOnly = new ReadOnly();
+    final PendingReads readOnly = new PendingReads();
 
     final NodeTracing tracing;
 
@@ -82,7 +81,7 @@ final class Raft {
      */
     @Nullable NodeOutput output;
 
-    private final Message.Builder composing = Message.of(MessageType.APP);
+    private final Message.Builder reusedBuilder = Message.of(MessageType.APP);
     private SoftState softState = new SoftState(NONE, Role.FOLLOWER);
     private HardState hardState = HardState.EMPTY;
     private List<Message> messages = new ArrayList<>();
@@ -92,8 +91,8 @@ final class Raft {
     Raft(RaftConfig config) {
         this.config = config;
         id = config.id();
-        out = new NodeLog(config.logger());
-        log = new RaftLog(config.storage(), config.committedSizePerReadyMax(), out);
+        logger = new NodeLogger(config.logger());
+        log = new RaftLog(config.storage(), config.committedSizePerReadyMax(), logger);
         tracing = new NodeTracing(this, config.tracer());
         RaftStorage.InitialState stored = config.storage().initialState();
         tracing.initState(stored);
@@ -105,7 +104,7 @@ final class Raft {
             log.appliedTo(config.applied(), /* size= */ 0);
         }
         becomeFollower(term, NONE);
-        out.info(
+        logger.info(
                 "newRaft %x [peers: [%s], term: %d, commit: %d, applied: %d, lastindex: %d,"
                         + " lastterm: %d]",
                 id,
@@ -127,7 +126,7 @@ final class Raft {
 
     private void load(HardState state) {
         if (U64.lt(state.commit(), log.committed()) || U64.gt(state.commit(), log.lastIndex())) {
-            throw out.fatal(
+            throw logger.fatal(
                     "%x state.commit %d is out of range [%d, %d]",
                     id, state.commit(), log.committed(), log.lastIndex());
         }
@@ -213,38 +212,40 @@ final class Raft {
      * Returns a reused builder, for frequent messages. There is only one, so send its message
      * before the next call.
      */
-    Message.Builder compose(MessageType type) {
-        return composing.type(type);
+    Message.Builder reuseBuilder(MessageType type) {
+        return reusedBuilder.type(type);
     }
 
     /**
      * Sends a message. Fills in the sender and, except in messages about votes and in ordinary
      * forwarded requests, the current term.
      */
-    void send(Message.Builder m) {
-        if (m.from() == NONE) {
-            m.from(id);
+    void send(Message.Builder builder) {
+        if (builder.from() == NONE) {
+            builder.from(id);
         }
-        MessageType type = m.type();
-        if (type.isVoting()) {
-            if (m.term() == 0) {
-                throw out.fatal("term should be set when sending %s", type);
+        MessageType type = builder.type();
+        if (type.isVoteMessage()) {
+            if (builder.term() == 0) {
+                throw logger.fatal("term should be set when sending %s", type);
             }
         } else {
-            if (m.term() != 0) {
-                throw out.fatal("term should not be set when sending %s (was %d)", type, m.term());
+            if (builder.term() != 0) {
+                throw logger.fatal(
+                        "term should not be set when sending %s (was %d)", type, builder.term());
             }
-            // Ordinary forwarded requests have no term: the leader accepts them whatever ours is.
+            // Ordinary forwarded requests have no term, so the leader accepts them in any term. A
+            // TermProposal is the exception.
             boolean isForwarded = type == MessageType.PROP || type == MessageType.READ_INDEX;
-            if (!isForwarded || TermProposal.is(m)) {
-                m.term(term);
+            if (!isForwarded || TermProposal.isMarked(builder)) {
+                builder.term(term);
             }
         }
-        Message message = m.buildAndClear();
+        Message message = builder.buildAndClear();
         if (waitsForAppend(type)) {
             messagesAfterAppend.add(message);
         } else if (message.to() == id) {
-            throw out.fatal("message should not be self-addressed when sending %s", type);
+            throw logger.fatal("message should not be self-addressed when sending %s", type);
         } else {
             messages.add(message);
         }
@@ -252,8 +253,9 @@ final class Raft {
     }
 
     /**
-     * Whether a message makes a promise about this node's stored state. This includes rejections:
-     * they promise nothing, but may show a new term, which must be stored first.
+     * Whether a message may only be sent once this node's state is stored. Votes and
+     * acknowledgements make a promise about that state. Rejections promise nothing, but may show a
+     * new term, which must be stored first.
      */
     boolean waitsForAppend(MessageType type) {
         return type == MessageType.APP_RESP
@@ -283,7 +285,7 @@ final class Raft {
         long lastIndex = log.lastIndex();
         ProgressMap progress = tracker.progress();
         for (int i = 0; i < progress.size(); i++) {
-            progress.at(i).reset(progress.id(i) == id ? lastIndex : 0, lastIndex + 1);
+            progress.at(i).reset(progress.idAt(i) == id ? lastIndex : 0, lastIndex + 1);
         }
         pendingConfIndex = 0;
         uncommittedSize = 0;
@@ -296,7 +298,7 @@ final class Raft {
         reset(newTerm);
         lead = newLead;
         role = Role.FOLLOWER;
-        out.info("%x became follower at term %d", id, term);
+        logger.info("%x became follower at term %d", id, term);
         tracing.becameFollower();
         config.metrics().roleTaken(role, term);
     }
@@ -306,26 +308,26 @@ final class Raft {
      * promise nor received one.
      */
     void becomePreCandidate() {
-        checkNotFrom(Role.LEADER, "invalid transition [leader -> pre-candidate]");
+        checkRoleIsNot(Role.LEADER, "invalid transition [leader -> pre-candidate]");
         tracker.resetVotes();
         role = Role.PRE_CANDIDATE;
         lead = NONE;
-        out.info("%x became pre-candidate at term %d", id, term);
+        logger.info("%x became pre-candidate at term %d", id, term);
         config.metrics().roleTaken(role, term);
     }
 
     void becomeCandidate() {
-        checkNotFrom(Role.LEADER, "invalid transition [leader -> candidate]");
+        checkRoleIsNot(Role.LEADER, "invalid transition [leader -> candidate]");
         reset(term + 1);
         vote = id;
         role = Role.CANDIDATE;
-        out.info("%x became candidate at term %d", id, term);
+        logger.info("%x became candidate at term %d", id, term);
         tracing.becameCandidate();
         config.metrics().roleTaken(role, term);
     }
 
     void becomeLeader() {
-        checkNotFrom(Role.FOLLOWER, "invalid transition [follower -> leader]");
+        checkRoleIsNot(Role.FOLLOWER, "invalid transition [follower -> leader]");
         reset(term);
         lead = id;
         role = Role.LEADER;
@@ -339,15 +341,15 @@ final class Raft {
         pendingConfIndex = log.lastIndex();
         tracing.becameLeader();
         if (!leaderSteps.appendEntries(List.of(Entry.empty()))) {
-            throw out.fatal("empty entry was dropped");
+            throw logger.fatal("empty entry was dropped");
         }
-        out.info("%x became leader at term %d", id, term);
+        logger.info("%x became leader at term %d", id, term);
         config.metrics().roleTaken(role, term);
     }
 
-    private void checkNotFrom(Role forbidden, String text) {
+    private void checkRoleIsNot(Role forbidden, String text) {
         if (role == forbidden) {
-            throw out.fatal(text);
+            throw logger.fatal(text);
         }
     }
 
@@ -398,7 +400,7 @@ final class Raft {
         try {
             step(Message.of(type).from(id).build());
         } catch (RaftException e) {
-            out.debug(refusalFormat, e.reason());
+            logger.debug(refusalFormat, e.reason());
         }
     }
 
@@ -426,37 +428,37 @@ final class Raft {
 
     // ---------------------------------------------------------------- step
 
-    void step(Message m) throws RaftException {
-        Notice notice = config.oneRoundTrip() ? Notice.of(m) : Notice.NONE;
-        if (notice.standsAlone()) {
+    void step(Message message) throws RaftException {
+        Notice notice = config.oneRoundTrip() ? Notice.of(message) : Notice.NONE;
+        if (notice.isShortcutOnly()) {
             // The message belongs to the shortcuts alone, and has no meaning in etcd's protocol.
-            followerShortcuts.step(notice, m);
+            followerShortcuts.step(notice, message);
             return;
         }
-        tracing.received(m);
-        if (m.term() != 0 && m.term() != term) {
-            if (U64.gt(m.term(), term)) {
-                if (elections.isLeaseGuarded(m)) {
+        tracing.received(message);
+        if (message.term() != 0 && message.term() != term) {
+            if (U64.gt(message.term(), term)) {
+                if (elections.ignoresVoteDuringLease(message)) {
                     return; // ignore a candidate while our leader is alive
                 }
-                adoptHigherTerm(m);
+                adoptHigherTerm(message);
             } else {
-                respondToLowerTerm(m);
+                handleLowerTerm(message);
                 return;
             }
         }
-        switch (m.type()) {
+        switch (message.type()) {
             case HUP ->
-                    elections.hup(
+                    elections.campaignIfEligible(
                             config.preVote() ? CampaignKind.PRE_ELECTION : CampaignKind.ELECTION);
-            case STORAGE_APPEND_RESP -> stored(m);
-            case STORAGE_APPLY_RESP -> applied(m.entries());
-            case VOTE, PRE_VOTE -> elections.respondToCandidate(m);
+            case STORAGE_APPEND_RESP -> handleStored(message);
+            case STORAGE_APPLY_RESP -> handleApplied(message.entries());
+            case VOTE, PRE_VOTE -> elections.respondToCandidate(message);
             default -> {
                 switch (role) {
-                    case FOLLOWER -> followerSteps.step(m);
-                    case CANDIDATE, PRE_CANDIDATE -> candidateSteps.step(m);
-                    case LEADER -> leaderSteps.step(m);
+                    case FOLLOWER -> followerSteps.step(message);
+                    case CANDIDATE, PRE_CANDIDATE -> candidateSteps.step(message);
+                    case LEADER -> leaderSteps.step(message);
                 }
             }
         }
@@ -474,19 +476,19 @@ final class Raft {
      * Moves to a higher term. A pre-vote asks about a term that no one has yet, so neither the
      * request nor a granted response changes our term.
      */
-    private void adoptHigherTerm(Message m) {
-        if (m.type() == MessageType.PRE_VOTE
-                || (m.type() == MessageType.PRE_VOTE_RESP && !m.reject())) {
+    private void adoptHigherTerm(Message message) {
+        if (message.type() == MessageType.PRE_VOTE
+                || (message.type() == MessageType.PRE_VOTE_RESP && !message.reject())) {
             return;
         }
-        out.info(
+        logger.info(
                 "%x [term: %d] received a %s message with higher term from %x [term: %d]",
-                id, term, m.type(), m.from(), m.term());
+                id, term, message.type(), message.from(), message.term());
         boolean fromLeader =
-                m.type() == MessageType.APP
-                        || m.type() == MessageType.HEARTBEAT
-                        || m.type() == MessageType.SNAP;
-        becomeFollower(m.term(), fromLeader ? m.from() : NONE);
+                message.type() == MessageType.APP
+                        || message.type() == MessageType.HEARTBEAT
+                        || message.type() == MessageType.SNAP;
+        becomeFollower(message.term(), fromLeader ? message.from() : NONE);
     }
 
     /**
@@ -495,30 +497,31 @@ final class Raft {
      * old leader learns the new term and steps down. An old candidate learns it and stops its
      * useless requests.
      */
-    private void respondToLowerTerm(Message m) {
-        boolean fromLeader = m.type() == MessageType.HEARTBEAT || m.type() == MessageType.APP;
+    private void handleLowerTerm(Message message) {
+        boolean fromLeader =
+                message.type() == MessageType.HEARTBEAT || message.type() == MessageType.APP;
         if (fromLeader && (config.checkQuorum() || config.preVote())) {
-            send(Message.of(MessageType.APP_RESP).to(m.from()));
-        } else if (m.type() == MessageType.PRE_VOTE) {
-            elections.logVote("rejected", "from", m);
-            send(Message.of(MessageType.PRE_VOTE_RESP).to(m.from()).term(term).reject(true));
-        } else if (m.type() == MessageType.STORAGE_APPEND_RESP) {
+            send(Message.of(MessageType.APP_RESP).to(message.from()));
+        } else if (message.type() == MessageType.PRE_VOTE) {
+            elections.logVote("rejected", "from", message);
+            send(Message.of(MessageType.PRE_VOTE_RESP).to(message.from()).term(term).reject(true));
+        } else if (message.type() == MessageType.STORAGE_APPEND_RESP) {
             // Do not count the entries as stored: a write of the current term may be about to
             // replace them.
-            if (m.index() != 0) {
-                out.info(
+            if (message.index() != 0) {
+                logger.info(
                         "%x [term: %d] ignored entry appends from a %s message with lower term"
                                 + " [term: %d]",
-                        id, term, m.type(), m.term());
+                        id, term, message.type(), message.term());
             }
-            Snapshot snapshot = m.snapshot();
+            Snapshot snapshot = message.snapshot();
             if (snapshot != null) {
                 appliedSnapshot(snapshot);
             }
         } else {
-            out.info(
+            logger.info(
                     "%x [term: %d] ignored a %s message with lower term from %x [term: %d]",
-                    id, term, m.type(), m.from(), m.term());
+                    id, term, message.type(), message.from(), message.term());
         }
     }
 
@@ -526,19 +529,19 @@ final class Raft {
      * Handles the report that a write to the log is on stable storage. The message has the term of
      * that write, and its last entry or its snapshot.
      */
-    void stored(Message m) {
-        if (m.index() != 0) {
-            log.stableTo(m.index(), m.logTerm());
+    void handleStored(Message message) {
+        if (message.index() != 0) {
+            log.stableTo(message.index(), message.logTerm());
         }
-        storedTerm = m.term();
-        followerShortcuts.stored();
-        Snapshot snapshot = m.snapshot();
+        storedTerm = message.term();
+        followerShortcuts.reportStoredIndex();
+        Snapshot snapshot = message.snapshot();
         if (snapshot != null) {
             appliedSnapshot(snapshot);
         }
     }
 
-    void applied(List<Entry> entries) {
+    void handleApplied(List<Entry> entries) {
         if (!entries.isEmpty()) {
             appliedTo(entries.getLast().index(), EntryList.encodedSize(entries));
             long payload = EntryList.payloadSize(entries);
@@ -574,11 +577,11 @@ final class Raft {
         Entry leave = Entry.proposal(EntryType.CONF_CHANGE_V2, /* data= */ null);
         try {
             step(Message.of(MessageType.PROP).entries(List.of(leave)).build());
-            out.info(
+            logger.info(
                     "initiating automatic transition out of joint configuration %s",
                     tracker.config());
         } catch (RaftException e) {
-            out.debug(
+            logger.debug(
                     "not initiating automatic transition out of joint configuration %s: %s",
                     tracker.config(), e.reason());
         }
@@ -591,7 +594,7 @@ final class Raft {
         return role == Role.LEADER ? leaderShortcuts.status() : followerShortcuts.status();
     }
 
-    LeaderSteps leader() {
+    LeaderSteps leaderSteps() {
         return leaderSteps;
     }
 

@@ -6,14 +6,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A node's complete raft log: the stored entries, followed by the unstable ones, which the storage
- * has not confirmed yet. Tracks how much is committed, returned for applying, and applied.
+ * has not confirmed yet. Tracks how much is committed, how much was returned to the application for
+ * applying, and how much is applied.
  *
  * <p>Always: {@code applied <= applying <= committed <= lastIndex}.
  */
 final class RaftLog {
     private final RaftStorage storage;
     private final UnstableLog unstable;
-    private final NodeLog log;
+    private final NodeLogger logger;
     private final long applyingSizeMax;
     private long committed;
 
@@ -28,11 +29,11 @@ final class RaftLog {
     /** Whether no more entries are returned until some are applied. */
     private boolean applyingPaused;
 
-    RaftLog(RaftStorage storage, long applyingSizeMax, NodeLog log) {
+    RaftLog(RaftStorage storage, long applyingSizeMax, NodeLogger logger) {
         this.storage = storage;
-        this.log = log;
+        this.logger = logger;
         this.applyingSizeMax = applyingSizeMax;
-        this.unstable = new UnstableLog(storage.lastIndex() + 1, log);
+        this.unstable = new UnstableLog(storage.lastIndex() + 1, logger);
         committed = storage.firstIndex() - 1;
         applying = committed;
         applied = committed;
@@ -73,18 +74,18 @@ final class RaftLog {
     }
 
     long lastTerm() {
-        return lastTerm(lastIndex());
+        return termOfRecentEntry(lastIndex());
     }
 
     /**
      * Returns the term of an entry that is so close to the end that it cannot have been compacted.
      * It is a fatal error if the entry does not exist.
      */
-    long lastTerm(long index) {
+    long termOfRecentEntry(long index) {
         try {
             return term(index);
         } catch (StorageException e) {
-            throw log.fatal("unexpected error when getting the last term (%s)", e.reason());
+            throw logger.fatal("unexpected error when getting the last term (%s)", e.reason());
         }
     }
 
@@ -153,28 +154,28 @@ final class RaftLog {
             return List.of();
         }
         // Reuse the list if the same range was the last one that was asked for.
-        List<Entry> cached = unstable.lastView(lo, hi);
+        List<Entry> cached = unstable.cachedView(lo, hi);
         if (cached != null) {
-            return EntryList.limited(cached, sizeMax);
+            return EntryList.limitSize(cached, sizeMax);
         }
         long offset = unstable.offset(); // the index of the first unstable entry
         if (U64.ge(lo, offset)) {
-            return EntryList.limited(unstable.slice(lo, hi), sizeMax);
+            return EntryList.limitSize(unstable.slice(lo, hi), sizeMax);
         }
-        long cut = U64.min(hi, offset);
-        List<Entry> stored = storedSlice(lo, cut, sizeMax);
+        long storedEnd = U64.min(hi, offset);
+        List<Entry> stored = storedSlice(lo, storedEnd, sizeMax);
         // Nothing else was requested, or the size limit was reached.
-        if (U64.le(hi, offset) || stored.size() < cut - lo) {
+        if (U64.le(hi, offset) || stored.size() < storedEnd - lo) {
             return stored;
         }
         long storedSize = EntryList.encodedSize(stored);
         if (U64.ge(storedSize, sizeMax)) {
             return stored;
         }
-        long left = sizeMax - storedSize;
-        List<Entry> rest = EntryList.limited(unstable.slice(offset, hi), left);
+        long bytesLeft = sizeMax - storedSize;
+        List<Entry> rest = EntryList.limitSize(unstable.slice(offset, hi), bytesLeft);
         // A limited list has at least one entry, even if that one is too large.
-        if (rest.size() == 1 && U64.gt(rest.get(0).encodedSize(), left)) {
+        if (rest.size() == 1 && U64.gt(rest.get(0).encodedSize(), bytesLeft)) {
             return stored;
         }
         return EntryList.concat(stored, rest);
@@ -187,13 +188,13 @@ final class RaftLog {
             if (e.reason() == StorageException.Reason.COMPACTED) {
                 throw e;
             }
-            throw log.fatal("entries[%d:%d) is unavailable from storage", lo, hi);
+            throw logger.fatal("entries[%d:%d) is unavailable from storage", lo, hi);
         }
     }
 
     private void checkBounds(long lo, long hi) throws StorageException {
         if (U64.gt(lo, hi)) {
-            throw log.fatal("invalid slice %d > %d", lo, hi);
+            throw logger.fatal("invalid slice %d > %d", lo, hi);
         }
         long first = firstIndex();
         if (U64.lt(lo, first)) {
@@ -201,7 +202,7 @@ final class RaftLog {
         }
         long last = lastIndex();
         if (U64.gt(hi, last + 1)) {
-            throw log.fatal("slice[%d,%d) out of bound [%d,%d]", lo, hi, first, last);
+            throw logger.fatal("slice[%d,%d) out of bound [%d,%d]", lo, hi, first, last);
         }
     }
 
@@ -219,7 +220,7 @@ final class RaftLog {
         }
         long after = entries.get(0).index() - 1;
         if (U64.lt(after, committed)) {
-            throw log.fatal("after(%d) is out of range [committed(%d)]", after, committed);
+            throw logger.fatal("after(%d) is out of range [committed(%d)]", after, committed);
         }
         unstable.truncateAndAppend(entries);
     }
@@ -241,12 +242,12 @@ final class RaftLog {
         long conflict = findConflict(entries);
         if (conflict != 0) {
             if (U64.le(conflict, committed)) {
-                throw log.fatal(
+                throw logger.fatal(
                         "entry %d conflict with committed entry [committed(%d)]",
                         conflict, committed);
             }
-            int known = (int) (conflict - prevIndex - 1);
-            append(known == 0 ? entries : entries.subList(known, entries.size()));
+            int matchingCount = (int) (conflict - prevIndex - 1);
+            append(matchingCount == 0 ? entries : entries.subList(matchingCount, entries.size()));
         }
         commitTo(U64.min(leaderCommit, lastNew));
         return true;
@@ -258,7 +259,7 @@ final class RaftLog {
             Entry entry = entries.get(i);
             if (!matchTerm(entry.index(), entry.term())) {
                 if (U64.le(entry.index(), lastIndex())) {
-                    log.info(
+                    logger.info(
                             "found conflict at index %d [existing term: %d, conflicting term: %d]",
                             entry.index(), termOrZero(entry.index()), entry.term());
                 }
@@ -269,9 +270,9 @@ final class RaftLog {
     }
 
     /**
-     * Returns the highest index at which both logs may be equal. The other log has {@code term} at
-     * {@code index}. Terms never decrease along a log, so entries with a higher term cannot match.
-     * An entry whose term is unknown here might match.
+     * Given that another node's log has {@code term} at {@code index}, returns the highest index at
+     * which that log and this one may match. Terms never decrease along a log, so entries with a
+     * higher term cannot match. An entry whose term is unknown here might match.
      */
     long findConflictByTerm(long index, long term) {
         for (; index != 0; index--) {
@@ -280,6 +281,8 @@ final class RaftLog {
                     return index;
                 }
             } catch (StorageException e) {
+                // The storage may still know the term of a compacted entry. Otherwise, it returns
+                // 0.
                 if (U64.le(storage.olderTerm(index), term)) {
                     return index;
                 }
@@ -295,7 +298,7 @@ final class RaftLog {
             return;
         }
         if (U64.gt(index, lastIndex())) {
-            throw log.fatal(
+            throw logger.fatal(
                     "tocommit(%d) is out of range [lastIndex(%d)]. Was the raft log corrupted,"
                             + " truncated, or lost?",
                     index, lastIndex());
@@ -329,7 +332,7 @@ final class RaftLog {
     /** Records that entries up to an index, with this encoded size, are applied. */
     void appliedTo(long index, long size) {
         if (U64.gt(index, committed) || U64.lt(index, applied)) {
-            throw log.fatal(
+            throw logger.fatal(
                     "applied(%d) is out of range [prevApplied(%d), committed(%d)]",
                     index, applied, committed);
         }
@@ -341,8 +344,8 @@ final class RaftLog {
 
     /**
      * Whether the entries being applied have reached the size limit. If none are being applied,
-     * there is always room, even with a limit of 0, which means one entry at a time. (etcd never
-     * applies anything again after the first entry in that case.)
+     * there is always room, so a limit of 0 means one entry at a time. (With that limit, etcd stops
+     * applying after the first entry.)
      */
     private boolean isApplyingFull() {
         return applyingSize != 0 && U64.ge(applyingSize, applyingSizeMax);
@@ -375,7 +378,7 @@ final class RaftLog {
         try {
             return slice(applying + 1, hi, applyingSizeMax - applyingSize);
         } catch (StorageException e) {
-            throw log.fatal("unexpected error when getting unapplied entries (%s)", e.reason());
+            throw logger.fatal("unexpected error when getting unapplied entries (%s)", e.reason());
         }
     }
 
@@ -385,7 +388,7 @@ final class RaftLog {
      */
     void acceptApplying(long index, long size, boolean allowUnstable) {
         if (U64.lt(committed, index)) {
-            throw log.fatal(
+            throw logger.fatal(
                     "applying(%d) is out of range [prevApplying(%d), committed(%d)]",
                     index, applying, committed);
         }
@@ -401,7 +404,7 @@ final class RaftLog {
     }
 
     void restore(Snapshot snapshot) {
-        log.info(
+        logger.info(
                 "log [%s] starts to restore snapshot [index: %d, term: %d]",
                 this, snapshot.index(), snapshot.term());
         committed = snapshot.index();
@@ -414,7 +417,7 @@ final class RaftLog {
 
     @Override
     public String toString() {
-        return NodeLog.format(
+        return NodeLogger.format(
                 "committed=%d, applied=%d, applying=%d, unstable.offset=%d,"
                         + " unstable.offsetInProgress=%d, len(unstable.Entries)=%d",
                 committed,

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In synchronous mode, the application does all the work and then calls {@link #advance}. With
  * {@link RaftConfig#asyncStorageWrites}, it passes storing and applying to two workers as messages.
- * Each such message contains responses, which the application delivers when the work is done.
+ * Each such message contains responses, which the application delivers when the work is done. In
+ * that mode, the application may also take the work from {@link #output} instead of {@link #ready}.
  *
  * <p>Not thread-safe: a single thread must own it. Everything it returns is immutable and can be
  * used on any thread. If any method throws {@link RaftFatalError}, the member must stop.
@@ -134,7 +135,7 @@ public final class RawNode {
      */
     public void propose(List<Entry> proposals) throws RaftException {
         if (isLeader()) {
-            raft.leader().propose(proposals);
+            raft.leaderSteps().propose(proposals);
         } else {
             List<Entry> forwarded = List.copyOf(proposals);
             raft.step(Message.of(MessageType.PROP).from(raft.id).entries(forwarded).build());
@@ -142,8 +143,9 @@ public final class RawNode {
     }
 
     /**
-     * Whether {@link #proposeInTerm} may be called. A follower needs {@link
-     * RaftConfig#oneRoundTrip}, and a leader that has offered this in a heartbeat.
+     * Whether {@link #proposeInTerm} may be called. A leader always may. A follower needs {@link
+     * RaftConfig#oneRoundTrip}, and its leader must have announced in a heartbeat that it takes
+     * such proposals.
      */
     public boolean canProposeInTerm() {
         return isLeader() || raft.followerShortcuts.leaderTakesTermProposals();
@@ -158,7 +160,7 @@ public final class RawNode {
      */
     public void proposeInTerm(List<Entry> proposals) throws RaftException {
         if (isLeader()) {
-            raft.leader().propose(proposals);
+            raft.leaderSteps().propose(proposals);
         } else if (canProposeInTerm()) {
             raft.step(TermProposal.of(raft.id, List.copyOf(proposals)));
         } else {
@@ -178,7 +180,7 @@ public final class RawNode {
             return Entry.proposal(data, offset, length);
         }
         long index = raft.log.lastIndex() + 1 + position;
-        return Entry.placed(raft.term, index, data, offset, length, raft.config.wireForm());
+        return Entry.proposalAt(raft.term, index, data, offset, length, raft.config.wireForm());
     }
 
     /**
@@ -264,18 +266,18 @@ public final class RawNode {
      * Checks what the handlers rely on. If a peer's message breaks these rules, it is rejected.
      * Such a message must not crash this member.
      */
-    private static boolean isWellFormed(Message m) {
-        return switch (m.type()) {
-            case APP -> followsOn(m.index(), m.entries());
-            case PROP -> !m.entries().isEmpty();
-            case READ_INDEX -> m.entries().size() == 1;
-            case VOTE, PRE_VOTE, VOTE_RESP, PRE_VOTE_RESP -> m.term() != 0;
+    private static boolean isWellFormed(Message message) {
+        return switch (message.type()) {
+            case APP -> areConsecutiveAfter(message.index(), message.entries());
+            case PROP -> !message.entries().isEmpty();
+            case READ_INDEX -> message.entries().size() == 1;
+            case VOTE, PRE_VOTE, VOTE_RESP, PRE_VOTE_RESP -> message.term() != 0;
             default -> true;
         };
     }
 
     /** Whether the entries have consecutive indexes, starting right after {@code index}. */
-    private static boolean followsOn(long index, List<Entry> entries) {
+    private static boolean areConsecutiveAfter(long index, List<Entry> entries) {
         for (int i = 0; i < entries.size(); i++) {
             if (entries.get(i).index() != index + 1 + i) {
                 return false;
@@ -286,12 +288,12 @@ public final class RawNode {
 
     /** Tells the node that messages to a member could not be delivered. */
     public void reportUnreachable(long id) {
-        stepQuietly(Message.of(MessageType.UNREACHABLE).from(id));
+        stepNeverRejected(Message.of(MessageType.UNREACHABLE).from(id));
     }
 
     /** Tells the node how sending a snapshot ended. Call this for each snapshot message. */
     public void reportSnapshot(long id, SnapshotStatus status) {
-        stepQuietly(
+        stepNeverRejected(
                 Message.of(MessageType.SNAP_STATUS)
                         .from(id)
                         .reject(status == SnapshotStatus.FAILURE));
@@ -299,7 +301,7 @@ public final class RawNode {
 
     /** Asks the leader to transfer its leadership to the member. */
     public void transferLeader(long transferee) {
-        stepQuietly(Message.of(MessageType.TRANSFER_LEADER).from(transferee));
+        stepNeverRejected(Message.of(MessageType.TRANSFER_LEADER).from(transferee));
     }
 
     /** Index of the last entry in the log, whether it is stored yet or not. */
@@ -318,8 +320,8 @@ public final class RawNode {
     /**
      * Call this when this member has applied its own removal. If only one voter remains, that voter
      * may not know yet that the removal is committed, and may still need this member's vote. After
-     * this call, it gets the vote even if its log is shorter: of two voters, both have every
-     * committed entry.
+     * this call, that voter gets the vote even if its log is shorter. This is safe because in a
+     * group of two voters, both have every committed entry.
      */
     public void removed() {
         raft.isRemoved = true;
@@ -330,7 +332,7 @@ public final class RawNode {
      * another one.
      */
     public void forgetLeader() {
-        stepQuietly(Message.of(MessageType.FORGET_LEADER));
+        stepNeverRejected(Message.of(MessageType.FORGET_LEADER));
     }
 
     /**
@@ -339,7 +341,7 @@ public final class RawNode {
      * never use a context again.
      */
     public void readIndex(Bytes context) {
-        stepQuietly(readRequest(context));
+        stepNeverRejected(readRequest(context));
     }
 
     /**
@@ -350,7 +352,7 @@ public final class RawNode {
     public void confirmLeadership(Bytes context) {
         Message.Builder request = readRequest(context);
         // On a leader's own request, "reject" means that only the term has to be confirmed.
-        stepQuietly(raft.role == Role.LEADER ? request.from(raft.id).reject(true) : request);
+        stepNeverRejected(raft.role == Role.LEADER ? request.from(raft.id).reject(true) : request);
     }
 
     private static Message.Builder readRequest(Bytes context) {
@@ -359,7 +361,7 @@ public final class RawNode {
     }
 
     /** Handles a message of a type that is never rejected. */
-    private void stepQuietly(Message.Builder message) {
+    private void stepNeverRejected(Message.Builder message) {
         try {
             raft.step(message.build());
         } catch (RaftException e) {
@@ -374,7 +376,7 @@ public final class RawNode {
      * the same work with fewer objects. Call this after {@link #bootstrap}, if at all.
      *
      * @throws IllegalStateException without {@link RaftConfig#asyncStorageWrites}, or with a
-     *     tracer, whose model needs the messages that this leaves out
+     *     tracer. A tracer needs messages that a {@code NodeOutput} does not create
      */
     public NodeOutput output() {
         if (!asyncStorageWrites || raft.config.tracer() != null) {
@@ -396,7 +398,7 @@ public final class RawNode {
         HardState hardState = raft.hardState();
         return raft.hasMessages()
                 || raft.log.unstable().hasNextEntries()
-                || raft.log.hasNextCommitted(applyUnstable())
+                || raft.log.hasNextCommitted(mayApplyUnstable())
                 || !raft.softState().equals(previousSoftState)
                 || (!hardState.isEmpty() && !hardState.equals(previousHardState))
                 || raft.log.nextUnstableSnapshot() != null
@@ -407,13 +409,13 @@ public final class RawNode {
      * Whether committed entries may be returned before they are stored here. The application must
      * then store them before applying them.
      */
-    private boolean applyUnstable() {
+    private boolean mayApplyUnstable() {
         return !asyncStorageWrites;
     }
 
     /** Returns what to do now, and accepts it: it will not be returned again. */
     public Ready ready() {
-        Ready ready = build(/* handOver= */ true);
+        Ready ready = buildReady(/* handOver= */ true);
         acceptReady(ready);
         return ready;
     }
@@ -423,7 +425,7 @@ public final class RawNode {
      * input.
      */
     public Ready readyWithoutAccept() {
-        return build(/* handOver= */ false);
+        return buildReady(/* handOver= */ false);
     }
 
     /**
@@ -432,7 +434,7 @@ public final class RawNode {
      * @param handOver whether the Ready may take over the collected lists, which avoids copying
      *     them
      */
-    private Ready build(boolean handOver) {
+    private Ready buildReady(boolean handOver) {
         if (raft.output != null) {
             throw new IllegalStateException("output() has replaced ready()");
         }
@@ -440,7 +442,7 @@ public final class RawNode {
         HardState hardState = raft.hardState();
         List<Entry> entries = raft.log.unstable().nextEntries();
         Snapshot snapshot = raft.log.nextUnstableSnapshot();
-        List<Entry> committed = raft.log.nextCommitted(applyUnstable());
+        List<Entry> committed = raft.log.nextCommitted(mayApplyUnstable());
         boolean softChanged = !softState.equals(previousSoftState);
         boolean hardChanged = !hardState.isEmpty() && !hardState.equals(previousHardState);
         HardState newHardState = hardChanged ? hardState : null;
@@ -452,8 +454,8 @@ public final class RawNode {
                 snapshot,
                 committed,
                 asyncStorageWrites
-                        ? asyncMessages(handOver, newHardState, entries, snapshot, committed)
-                        : syncMessages(handOver),
+                        ? messagesForAsyncMode(handOver, newHardState, entries, snapshot, committed)
+                        : messagesForSyncMode(handOver),
                 hardState.mustSyncAfter(previousHardState, entries.size()));
     }
 
@@ -465,26 +467,26 @@ public final class RawNode {
         return collected.isEmpty() ? List.of() : Collections.unmodifiableList(collected);
     }
 
-    private List<Message> collected(boolean handOver) {
+    private List<Message> takeOrCopyMessages(boolean handOver) {
         return handOver ? raft.takeMessages() : new ArrayList<>(raft.messages());
     }
 
-    private List<Message> syncMessages(boolean handOver) {
+    private List<Message> messagesForSyncMode(boolean handOver) {
         List<Message> afterAppend = raft.messagesAfterAppend();
         if (raft.messages().isEmpty() && afterAppend.isEmpty()) {
             return List.of();
         }
-        List<Message> all = collected(handOver);
+        List<Message> all = takeOrCopyMessages(handOver);
         // Messages to the node itself are delivered by advance().
-        for (Message m : afterAppend) {
-            if (m.to() != raft.id) {
-                all.add(m);
+        for (Message message : afterAppend) {
+            if (message.to() != raft.id) {
+                all.add(message);
             }
         }
         return frozen(all);
     }
 
-    private List<Message> asyncMessages(
+    private List<Message> messagesForAsyncMode(
             boolean handOver,
             @Nullable HardState hardState,
             List<Entry> entries,
@@ -499,7 +501,7 @@ public final class RawNode {
         if (!append && !apply && raft.messages().isEmpty()) {
             return List.of();
         }
-        List<Message> all = collected(handOver);
+        List<Message> all = takeOrCopyMessages(handOver);
         if (append) {
             all.add(storageAppend(handOver, hardState, entries, snapshot));
         }
@@ -591,23 +593,25 @@ public final class RawNode {
         List<Entry> committed = ready.committedEntries();
         if (!committed.isEmpty()) {
             raft.log.acceptApplying(
-                    committed.getLast().index(), EntryList.encodedSize(committed), applyUnstable());
+                    committed.getLast().index(),
+                    EntryList.encodedSize(committed),
+                    mayApplyUnstable());
         }
         raft.tracing.readyTaken();
     }
 
     /**
-     * Collects what {@link #advance} will deliver. The node's acknowledgement to itself comes
-     * before the confirmation of the log, as with a storage worker.
+     * Collects what {@link #advance} will deliver. The node's messages to itself come before the
+     * {@link MessageType#STORAGE_APPEND_RESP}, as they do in asynchronous mode.
      */
     private void collectStepsOnAdvance(Ready ready) {
         if (!stepsOnAdvance.isEmpty()) {
-            throw raft.out.fatal("two accepted Ready structs without call to Advance");
+            throw raft.logger.fatal("two accepted Ready structs without call to Advance");
         }
         List<Message> steps = new ArrayList<>();
-        for (Message m : raft.messagesAfterAppend()) {
-            if (m.to() == raft.id) {
-                steps.add(m);
+        for (Message message : raft.messagesAfterAppend()) {
+            if (message.to() == raft.id) {
+                steps.add(message);
             }
         }
         if (needsStorageAppendResponse(ready.snapshot())) {
@@ -627,15 +631,15 @@ public final class RawNode {
      */
     public void advance() {
         if (asyncStorageWrites) {
-            throw raft.out.fatal("Advance must not be called when using AsyncStorageWrites");
+            throw raft.logger.fatal("Advance must not be called when using AsyncStorageWrites");
         }
         List<Message> steps = stepsOnAdvance;
         stepsOnAdvance = List.of();
-        for (Message m : steps) {
+        for (Message message : steps) {
             try {
-                raft.step(m);
+                raft.step(message);
             } catch (RaftException e) {
-                raft.out.debug("step on advance was refused: %s", e.reason());
+                raft.logger.debug("step on advance was refused: %s", e.reason());
             }
         }
     }
@@ -647,7 +651,7 @@ public final class RawNode {
         if (raft.role == Role.LEADER) {
             ProgressMap members = raft.tracker.progress();
             for (int i = 0; i < members.size(); i++) {
-                progress.put(members.id(i), members.at(i).status());
+                progress.put(members.idAt(i), members.at(i).status());
             }
         }
         return new Status(
@@ -670,16 +674,17 @@ public final class RawNode {
     }
 
     /**
-     * On a leader, the highest index that any member may have committed. That can be above the
-     * leader's own commit index before its first commit, and whenever {@link
-     * RaftConfig#oneRoundTrip} lets followers commit by themselves. The next leader may replace
-     * such an entry. On other nodes, this is the commit index.
+     * On a leader, an upper bound for the commit index of all members. It can exceed the leader's
+     * own commit index in two cases: before the leader's first commit in its term, and while {@link
+     * RaftConfig#oneRoundTrip} lets followers commit by themselves. The entries up to this index
+     * need not all be committed, so the next leader may replace some. On other nodes, this is the
+     * commit index.
      */
     public long visibleIndex() {
-        if (raft.role == Role.LEADER && !raft.leader().hasCommittedInTerm()) {
+        if (raft.role == Role.LEADER && !raft.leaderSteps().hasCommittedInTerm()) {
             return raft.log.lastIndex();
         }
-        return U64.max(raft.log.committed(), raft.leaderShortcuts.declared());
+        return U64.max(raft.log.committed(), raft.leaderShortcuts.declaredIndex());
     }
 
     /** Whether this node uses {@link RaftConfig#oneRoundTrip} at present, or why not. */

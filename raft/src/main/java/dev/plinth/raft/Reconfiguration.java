@@ -26,11 +26,11 @@ final class Reconfiguration {
                             raft.config.inflightMessagesMax(),
                             raft.config.inflightBytesMax());
         } catch (ConfChanger.Refused e) {
-            throw raft.out.fatal("unable to restore config %s: %s", state, refusal(e));
+            throw raft.logger.fatal("unable to restore config %s: %s", state, messageOf(e));
         }
         ConfState active = switchTo(restored);
         if (!active.isEquivalentTo(state)) {
-            throw raft.out.fatal("ConfStates not equivalent: %s and %s", state, active);
+            throw raft.logger.fatal("ConfStates not equivalent: %s and %s", state, active);
         }
     }
 
@@ -45,7 +45,7 @@ final class Reconfiguration {
         restoreConfiguration(snapshot.metadata().confState());
     }
 
-    private static String refusal(ConfChanger.Refused e) {
+    private static String messageOf(ConfChanger.Refused e) {
         return String.valueOf(e.getMessage());
     }
 
@@ -69,25 +69,25 @@ final class Reconfiguration {
             raft.tracing.appliedConfChange(change);
             return active;
         } catch (ConfChanger.Refused e) {
-            throw raft.out.fatal("%s", refusal(e));
+            throw raft.logger.fatal("%s", messageOf(e));
         }
     }
 
     private ConfState switchTo(ConfChanger.Result result) {
         raft.tracker.set(result.config(), result.progress());
-        raft.out.info("%x switched to configuration %s", raft.id, raft.tracker.config());
+        raft.logger.info("%x switched to configuration %s", raft.id, raft.tracker.config());
         ConfState state = raft.tracker.config().toConfState();
-        Progress own = raft.tracker.progress().get(raft.id);
+        Progress ownProgress = raft.tracker.progress().get(raft.id);
         if (raft.role != Role.LEADER) {
             return state;
         }
-        if (own == null || own.isLearner()) {
+        if (ownProgress == null || ownProgress.isLearner()) {
             if (raft.config.stepDownOnRemoval()) {
                 raft.becomeFollower(raft.term, Raft.NONE);
             }
             return state;
         }
-        raft.leader().configurationChanged();
+        raft.leaderSteps().configurationChanged();
         return state;
     }
 }

@@ -12,14 +12,14 @@ public enum ReplicationState {
     /** No entries are sent until the member has received a snapshot. */
     SNAPSHOT("StateSnapshot");
 
-    private final String wireName;
+    private final String displayName;
 
-    ReplicationState(String wireName) {
-        this.wireName = wireName;
+    ReplicationState(String displayName) {
+        this.displayName = displayName;
     }
 
     @Override
     public String toString() {
-        return wireName;
+        return displayName;
     }
 }

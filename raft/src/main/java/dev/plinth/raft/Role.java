@@ -7,14 +7,14 @@ public enum Role {
     LEADER("StateLeader"),
     PRE_CANDIDATE("StatePreCandidate");
 
-    private final String wireName;
+    private final String displayName;
 
-    Role(String wireName) {
-        this.wireName = wireName;
+    Role(String displayName) {
+        this.displayName = displayName;
     }
 
     @Override
     public String toString() {
-        return wireName;
+        return displayName;
     }
 }

@@ -30,12 +30,12 @@ public record Status(
         out.append("\",\"applied\":").append(Long.toUnsignedString(applied));
         out.append(",\"progress\":{");
         String separator = "";
-        for (var e : progress.entrySet()) {
-            ProgressStatus p = e.getValue();
-            out.append(separator).append('"').append(Long.toHexString(e.getKey()));
-            out.append("\":{\"match\":").append(Long.toUnsignedString(p.match()));
-            out.append(",\"next\":").append(Long.toUnsignedString(p.next()));
-            out.append(",\"state\":\"").append(p.state()).append("\"}");
+        for (var entry : progress.entrySet()) {
+            ProgressStatus peerProgress = entry.getValue();
+            out.append(separator).append('"').append(Long.toHexString(entry.getKey()));
+            out.append("\":{\"match\":").append(Long.toUnsignedString(peerProgress.match()));
+            out.append(",\"next\":").append(Long.toUnsignedString(peerProgress.next()));
+            out.append(",\"state\":\"").append(peerProgress.state()).append("\"}");
             separator = ",";
         }
         out.append("},\"leadtransferee\":\"").append(Long.toHexString(leadTransferee));

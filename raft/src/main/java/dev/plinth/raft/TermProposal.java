@@ -8,9 +8,9 @@ import java.util.List;
  * before it, the sender knows that the proposal is lost, and can safely make it again.
  *
  * <p>Such a <em>term proposal</em> is a {@link MessageType#PROP} with a term and a mark. On the
- * wire it has the type of a heartbeat response, like a {@link Notice}, because Plinth 0.4.0 ignores
- * the term of a proposal. If the leader's member was downgraded to that release a moment ago, it
- * could otherwise append the entries in a later term.
+ * wire it has the type of a heartbeat response, like a {@link Notice}. The reason is that the
+ * receiver may have just been downgraded to Plinth 0.4.0, which must not see a proposal in it. That
+ * release ignores the term of a {@code PROP}, and could append the entries in a later term.
  */
 final class TermProposal {
     /**
@@ -26,22 +26,22 @@ final class TermProposal {
         return Message.of(MessageType.PROP).from(from).rejectHint(MARK).entries(entries).build();
     }
 
-    static boolean is(Message.Builder m) {
-        return m.type() == MessageType.PROP && m.rejectHint() == MARK;
+    static boolean isMarked(Message.Builder builder) {
+        return builder.type() == MessageType.PROP && builder.rejectHint() == MARK;
     }
 
     /**
      * The type with which to encode a message: a heartbeat response for a term proposal, and
      * otherwise its own type.
      */
-    static MessageType typeOnWire(Message m) {
-        boolean isMarked = m.type() == MessageType.PROP && m.rejectHint() == MARK;
-        return isMarked ? MessageType.HEARTBEAT_RESP : m.type();
+    static MessageType typeOnWire(Message message) {
+        boolean isMarked = message.type() == MessageType.PROP && message.rejectHint() == MARK;
+        return isMarked ? MessageType.HEARTBEAT_RESP : message.type();
     }
 
     /** The real type of a decoded message. This undoes {@link #typeOnWire}. */
-    static MessageType typeOf(MessageType onWire, Message.Builder m) {
-        boolean isMarked = onWire == MessageType.HEARTBEAT_RESP && m.rejectHint() == MARK;
+    static MessageType typeOf(MessageType onWire, Message.Builder builder) {
+        boolean isMarked = onWire == MessageType.HEARTBEAT_RESP && builder.rejectHint() == MARK;
         return isMarked ? MessageType.PROP : onWire;
     }
 }

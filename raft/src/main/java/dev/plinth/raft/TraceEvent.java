@@ -5,7 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An atomic step of a node, as reported to {@link RaftTracer}.
+ * An atomic step of a raft node, as reported to {@link RaftTracer}. A trace of such steps can be
+ * checked against raft's TLA+ model.
  *
  * @param name what happened
  * @param nodeId the node
@@ -49,15 +50,15 @@ public record TraceEvent(
         SEND_SNAPSHOT("SendSnapshot"),
         RECEIVE_SNAPSHOT("ReceiveSnapshot");
 
-        private final String word;
+        private final String modelName;
 
-        Name(String word) {
-            this.word = word;
+        Name(String modelName) {
+            this.modelName = modelName;
         }
 
         @Override
         public String toString() {
-            return word;
+            return modelName;
         }
     }
 
@@ -98,21 +99,22 @@ public record TraceEvent(
         out.append(']');
     }
 
-    private static void appendMessage(StringBuilder out, Message m) {
-        Snapshot snapshot = m.snapshot();
-        out.append(",\"msg\":{\"type\":\"").append(m.type());
-        out.append("\",\"term\":").append(U64.text(m.term()));
-        out.append(",\"from\":\"").append(U64.text(m.from()));
-        out.append("\",\"to\":\"").append(U64.text(m.to()));
+    private static void appendMessage(StringBuilder out, Message message) {
+        Snapshot snapshot = message.snapshot();
+        out.append(",\"msg\":{\"type\":\"").append(message.type());
+        out.append("\",\"term\":").append(U64.text(message.term()));
+        out.append(",\"from\":\"").append(U64.text(message.from()));
+        out.append("\",\"to\":\"").append(U64.text(message.to()));
         out.append("\",\"entries\":");
         // The model treats a snapshot as an append of all entries up to its index.
-        out.append(snapshot == null ? U64.text(m.entries().size()) : U64.text(snapshot.index()));
-        out.append(",\"logTerm\":").append(U64.text(m.logTerm()));
-        out.append(",\"index\":").append(U64.text(m.index()));
-        out.append(",\"commit\":").append(U64.text(m.commit()));
-        out.append(",\"vote\":\"").append(U64.text(m.vote()));
-        out.append("\",\"reject\":").append(m.reject());
-        out.append(",\"rejectHint\":").append(U64.text(m.rejectHint())).append('}');
+        out.append(
+                snapshot == null ? U64.text(message.entries().size()) : U64.text(snapshot.index()));
+        out.append(",\"logTerm\":").append(U64.text(message.logTerm()));
+        out.append(",\"index\":").append(U64.text(message.index()));
+        out.append(",\"commit\":").append(U64.text(message.commit()));
+        out.append(",\"vote\":\"").append(U64.text(message.vote()));
+        out.append("\",\"reject\":").append(message.reject());
+        out.append(",\"rejectHint\":").append(U64.text(message.rejectHint())).append('}');
     }
 
     private static void appendChange(StringBuilder out, ConfChangeV2 change) {

@@ -6,23 +6,21 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The part of the raft log that storage has not confirmed yet: the entries from the log index
- * {@code offset} on, possibly preceded by a snapshot. A prefix of it may already have been returned
- * for storing ("in progress"). The offset may be lower than the end of the stored log; the next
+ * {@code offset} on, possibly preceded by a snapshot. A prefix of it may already have been handed
+ * to storage ("in progress"). The offset may be lower than the end of the stored log; the next
  * append then overwrites the end of the stored log.
  *
  * <p>The entries are in a single array. Callers get views of that array. New entries only go after
  * the existing ones, and truncating creates a new array, so a view never changes. Stored entries
- * stay in their slots, and so in memory, until the array is replaced. An array with more than
- * {@link #CAPACITY_KEPT} slots is replaced as soon as less than half of it is in use. Any array is
- * replaced once its stored entries have more than {@link #STORED_BYTES_KEPT} bytes, unless copying
- * the references to the other entries would move even more bytes.
+ * stay in their slots, and so in memory, until the array is replaced; see {@link
+ * #shrinkIfWasteful}.
  */
 final class UnstableLog {
-    private static final int CAPACITY_KEPT = 64;
-    private static final long STORED_BYTES_KEPT = 1 << 20;
+    private static final int SMALL_CAPACITY = 64;
+    private static final long STORED_BYTES_MAX = 1 << 20;
     private static final Entry[] NO_ENTRIES = {};
 
-    private final NodeLog log;
+    private final NodeLogger logger;
     private @Nullable Snapshot snapshot;
     private boolean snapshotInProgress;
     private Entry[] array = NO_ENTRIES;
@@ -37,7 +35,7 @@ final class UnstableLog {
 
     private long offset;
 
-    /** The log index of the first entry that was not returned for storing yet. */
+    /** The log index of the first entry that was not handed to storage yet. */
     private long offsetInProgress;
 
     /**
@@ -49,10 +47,10 @@ final class UnstableLog {
     /** The log index of the first entry in {@link #view}. */
     private long viewIndex;
 
-    UnstableLog(long offset, NodeLog log) {
+    UnstableLog(long offset, NodeLogger logger) {
         this.offset = offset;
         this.offsetInProgress = offset;
-        this.log = log;
+        this.logger = logger;
     }
 
     long offset() {
@@ -108,13 +106,13 @@ final class UnstableLog {
                 : array[start + (int) (index - offset)].term();
     }
 
-    /** Entries that were not returned for storing yet. */
+    /** Entries that were not handed to storage yet. */
     List<Entry> nextEntries() {
         return hasNextEntries() ? view(offsetInProgress, offset + count) : List.of();
     }
 
     private List<Entry> view(long lo, long hi) {
-        if (lastView(lo, hi) == null) {
+        if (cachedView(lo, hi) == null) {
             view = EntryList.of(array, start + (int) (lo - offset), start + (int) (hi - offset));
             viewIndex = lo;
         }
@@ -122,10 +120,10 @@ final class UnstableLog {
     }
 
     /**
-     * The entries in {@code [lo, hi)}, stored or not, if they were the last ones asked for;
-     * otherwise null.
+     * Returns the last view if it covers exactly {@code [lo, hi)}, even if its entries have been
+     * stored since; otherwise null.
      */
-    @Nullable List<Entry> lastView(long lo, long hi) {
+    @Nullable List<Entry> cachedView(long lo, long hi) {
         return lo == viewIndex && hi - lo == view.size() ? view : null;
     }
 
@@ -133,12 +131,12 @@ final class UnstableLog {
         return (int) (offsetInProgress - offset) < count;
     }
 
-    /** The snapshot, unless it was already returned. */
+    /** The snapshot, unless it was already handed to storage. */
     @Nullable Snapshot nextSnapshot() {
         return snapshotInProgress ? null : snapshot;
     }
 
-    /** Marks all entries and the snapshot as returned for storing. */
+    /** Marks all entries and the snapshot as handed to storage. */
     void acceptInProgress() {
         if (count != 0) {
             offsetInProgress = offset + count;
@@ -154,19 +152,19 @@ final class UnstableLog {
      */
     void stableTo(long index, long term) {
         if (!knowsTerm(index)) {
-            log.info("entry at index %d missing from unstable log; ignoring", index);
+            logger.info("entry at index %d missing from unstable log; ignoring", index);
             return;
         }
         if (U64.lt(index, offset)) {
-            log.info("entry at index %d matched unstable snapshot; ignoring", index);
+            logger.info("entry at index %d matched unstable snapshot; ignoring", index);
             return;
         }
-        long own = term(index);
-        if (own != term) {
-            log.info(
+        long ownTerm = term(index);
+        if (ownTerm != term) {
+            logger.info(
                     "entry at (index,term)=(%d,%d) mismatched with entry at (%d,%d) in unstable"
                             + " log; ignoring",
-                    index, term, index, own);
+                    index, term, index, ownTerm);
             return;
         }
         int dropped = (int) (index + 1 - offset);
@@ -177,13 +175,17 @@ final class UnstableLog {
         count -= dropped;
         offset = index + 1;
         offsetInProgress = U64.max(offsetInProgress, offset);
-        shrink();
+        shrinkIfWasteful();
     }
 
-    private void shrink() {
-        boolean isSparse = array.length > CAPACITY_KEPT && count * 2 < array.length;
-        if (isSparse || storedBytes > Math.max(STORED_BYTES_KEPT, (long) count * Long.BYTES)) {
-            moveTo(count == 0 ? NO_ENTRIES : new Entry[Math.max(CAPACITY_KEPT, count * 2)]);
+    /**
+     * Replaces the array if it is large and less than half used, or if it keeps too many bytes of
+     * stored entries in memory. In the second case, the copy must free more bytes than it moves.
+     */
+    private void shrinkIfWasteful() {
+        boolean isSparse = array.length > SMALL_CAPACITY && count * 2 < array.length;
+        if (isSparse || storedBytes > Math.max(STORED_BYTES_MAX, (long) count * Long.BYTES)) {
+            moveTo(count == 0 ? NO_ENTRIES : new Entry[Math.max(SMALL_CAPACITY, count * 2)]);
         }
     }
 
@@ -210,7 +212,7 @@ final class UnstableLog {
     void restore(Snapshot restored) {
         offset = restored.index() + 1;
         offsetInProgress = offset;
-        keep(0);
+        keepFirst(0);
         snapshot = restored;
         snapshotInProgress = false;
     }
@@ -221,21 +223,21 @@ final class UnstableLog {
         if (from == offset + count) {
             append(entries);
         } else if (U64.le(from, offset)) {
-            log.info("replace the unstable entries from index %d", from);
-            keep(0);
+            logger.info("replace the unstable entries from index %d", from);
+            keepFirst(0);
             offset = from;
             offsetInProgress = from;
             append(entries);
         } else {
-            log.info("truncate the unstable entries before index %d", from);
-            keep((int) (from - offset));
+            logger.info("truncate the unstable entries before index %d", from);
+            keepFirst((int) (from - offset));
             append(entries);
             offsetInProgress = U64.min(offsetInProgress, from);
         }
     }
 
     /** Keeps only the first {@code kept} entries. */
-    private void keep(int kept) {
+    private void keepFirst(int kept) {
         count = kept;
         moveTo(new Entry[kept]);
     }
@@ -243,7 +245,7 @@ final class UnstableLog {
     private void append(List<Entry> entries) {
         int added = entries.size();
         if (start + count + added > array.length) {
-            int capacity = Math.max(CAPACITY_KEPT, Math.max(count + added, count * 2));
+            int capacity = Math.max(SMALL_CAPACITY, Math.max(count + added, count * 2));
             moveTo(new Entry[capacity]);
         }
         int at = start + count;
@@ -256,10 +258,10 @@ final class UnstableLog {
     /** The entries in {@code [lo, hi)}, which must exist here. */
     List<Entry> slice(long lo, long hi) {
         if (U64.gt(lo, hi)) {
-            throw log.fatal("invalid unstable.slice %d > %d", lo, hi);
+            throw logger.fatal("invalid unstable.slice %d > %d", lo, hi);
         }
         if (U64.lt(lo, offset) || U64.gt(hi, offset + count)) {
-            throw log.fatal(
+            throw logger.fatal(
                     "unstable.slice[%d,%d) out of bound [%d,%d]", lo, hi, offset, offset + count);
         }
         return view(lo, hi);

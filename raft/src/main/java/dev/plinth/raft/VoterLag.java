@@ -9,16 +9,17 @@ import java.util.Arrays;
  *
  * <p>A follower that commits an entry early may die before the leader hears of it. Reads must then
  * wait until the remaining voters have stored that entry, and any majority can be the one that
- * remains. So {@link LeaderShortcuts} allows that only for entries that all voters will soon have.
+ * remains. So {@link LeaderShortcuts} allows early commits only for entries that all voters will
+ * soon have.
  */
 final class VoterLag {
     /** A voter may be silent, or lack an entry, for this many whole heartbeat intervals. */
     private static final int INTERVALS_MAX = 2;
 
     /**
-     * The entries that a voter still lacks may be this many bytes larger than those that it has
-     * stored in this heartbeat interval and the one before. Without a limit, followers could commit
-     * a burst of entries before anyone notices that a voter's connection is too slow.
+     * The bytes in flight to a voter may exceed its recent acknowledgements by this much. Recent
+     * means in this heartbeat interval and the one before. Without this limit, followers could
+     * commit a burst of entries before anyone notices that a voter's connection is too slow.
      */
     private static final long EXTRA_BYTES_MAX = 256 << 10;
 
@@ -60,8 +61,8 @@ final class VoterLag {
     }
 
     /**
-     * Whether the entries up to an index were sent to all other voters, and none of them lacks too
-     * many bytes.
+     * Whether the entries up to an index were sent to all other voters, and no voter has too many
+     * bytes in flight.
      */
     boolean allWillSoonHave(long index) {
         ProgressMap members = raft.tracker.progress();
@@ -74,7 +75,7 @@ final class VoterLag {
     }
 
     private boolean isOtherVoter(ProgressMap members, int position) {
-        return members.id(position) != raft.id && !members.at(position).isLearner();
+        return members.idAt(position) != raft.id && !members.at(position).isLearner();
     }
 
     private boolean keepsUp(Progress voter) {
@@ -85,6 +86,6 @@ final class VoterLag {
 
     private static boolean willSoonHave(Progress voter, long index) {
         return U64.gt(voter.next(), index)
-                && voter.bytesInFlight() <= voter.bytesStoredLately() + EXTRA_BYTES_MAX;
+                && voter.bytesInFlight() <= voter.bytesAckedRecently() + EXTRA_BYTES_MAX;
     }
 }

@@ -69,7 +69,7 @@ final class WireReader {
      * Reads the length of a length-delimited field. {@link #start()} and {@link #length()} then
      * give its range.
      */
-    void delimited() throws RaftDecodeException {
+    void readLengthDelimited() throws RaftDecodeException {
         expect(Wire.LENGTH_DELIMITED);
         long size = varint();
         if (size < 0 || size > limit - pos) {
@@ -86,12 +86,12 @@ final class WireReader {
     }
 
     Bytes bytes() throws RaftDecodeException {
-        delimited();
+        readLengthDelimited();
         return Bytes.wrap(array, start, length);
     }
 
     WireReader message(String name) throws RaftDecodeException {
-        delimited();
+        readLengthDelimited();
         return new WireReader(array, start, length, name);
     }
 
@@ -107,7 +107,7 @@ final class WireReader {
      * Reads a repeated field of numbers into a list: a single number, or several if the field is
      * packed.
      */
-    void repeated(List<Long> numbers) throws RaftDecodeException {
+    void readRepeatedInto(List<Long> numbers) throws RaftDecodeException {
         if (wireType == Wire.VARINT) {
             numbers.add(varint());
             return;
@@ -122,7 +122,7 @@ final class WireReader {
         switch (wireType) {
             case Wire.VARINT -> varint();
             case Wire.FIXED64 -> advance(8);
-            case Wire.LENGTH_DELIMITED -> delimited();
+            case Wire.LENGTH_DELIMITED -> readLengthDelimited();
             case Wire.FIXED32 -> advance(4);
             default -> throw malformed("wire type " + wireType);
         }

@@ -178,9 +178,9 @@ class ConfChangeExhaustiveTest {
         ProgressMap progress = result.progress();
         assertThat(progress.size()).isEqualTo(members.size());
         for (int i = 0; i < progress.size(); i++) {
-            assertThat(members).contains(progress.id(i));
+            assertThat(members).contains(progress.idAt(i));
             assertThat(progress.at(i).isLearner())
-                    .isEqualTo(model.learners.contains(progress.id(i)));
+                    .isEqualTo(model.learners.contains(progress.idAt(i)));
             assertThat(progress.at(i).match()).isLessThan(progress.at(i).next());
         }
     }
@@ -200,7 +200,7 @@ class ConfChangeExhaustiveTest {
     void simpleChangeOfTwoVotersIsRejected() {
         assertThatThrownBy(() ->
                         new ConfChanger(TrackedConfig.EMPTY, new ProgressMap(), 1, 10, 0)
-                                .simple(
+                                .applySimple(
                                         List.of(
                                                 InteractionEnvironment.change("v1"),
                                                 InteractionEnvironment.change("v2"))))

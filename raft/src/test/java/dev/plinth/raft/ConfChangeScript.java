@@ -20,7 +20,7 @@ final class ConfChangeScript {
             ConfChanger changer = new ConfChanger(config, progress, lastIndex, 10, 0);
             ConfChanger.Result result =
                     switch (c.name()) {
-                        case "simple" -> changer.simple(changes);
+                        case "simple" -> changer.applySimple(changes);
                         case "enter-joint" -> changer.enterJoint(autoLeave(c), changes);
                         case "leave-joint" -> {
                             if (!changes.isEmpty()) {

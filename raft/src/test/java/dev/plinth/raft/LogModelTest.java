@@ -20,7 +20,7 @@ class LogModelTest {
     private static final class History {
         final SplittableRandom random;
         final MemoryStorage storage = new MemoryStorage();
-        final NodeLog out = new NodeLog(RaftLogger.NONE);
+        final NodeLogger out = new NodeLogger(RaftLogger.NONE);
         final RaftLog log = new RaftLog(storage, RaftConfig.NO_LIMIT, out);
         final List<Entry> model = new ArrayList<>();
         final List<List<Entry>> views = new ArrayList<>();
@@ -202,7 +202,7 @@ class LogModelTest {
 
     @Test
     void emptiedLogKeepsFewEntriesInMemory() {
-        UnstableLog unstable = new UnstableLog(1, new NodeLog(RaftLogger.NONE));
+        UnstableLog unstable = new UnstableLog(1, new NodeLogger(RaftLogger.NONE));
         for (long index = 1; index <= 10_000; index += 100) {
             List<Entry> batch = new ArrayList<>();
             for (long i = index; i < index + 100; i++) {
@@ -220,7 +220,7 @@ class LogModelTest {
     @Test
     void snapshotReplacesEverything() throws StorageException {
         MemoryStorage storage = new MemoryStorage();
-        RaftLog log = new RaftLog(storage, RaftConfig.NO_LIMIT, new NodeLog(RaftLogger.NONE));
+        RaftLog log = new RaftLog(storage, RaftConfig.NO_LIMIT, new NodeLogger(RaftLogger.NONE));
         log.append(List.of(Entry.of(1, 1, EntryType.NORMAL, null)));
         Snapshot snapshot = new Snapshot(null, new SnapshotMetadata(ConfState.EMPTY, 10, 3));
         log.restore(snapshot);
@@ -248,7 +248,7 @@ class LogModelTest {
     @Test
     void contractViolationsAreFatal() throws StorageException {
         MemoryStorage storage = new MemoryStorage();
-        RaftLog log = new RaftLog(storage, RaftConfig.NO_LIMIT, new NodeLog(RaftLogger.NONE));
+        RaftLog log = new RaftLog(storage, RaftConfig.NO_LIMIT, new NodeLogger(RaftLogger.NONE));
         log.append(
                 List.of(
                         Entry.of(1, 1, EntryType.NORMAL, null),

@@ -242,11 +242,11 @@ class ObservationTest {
             byCount.add(i, 10);
         }
         assertThat(byCount.isFull()).isTrue();
-        assertThat(byCount.size()).isEqualTo(200);
+        assertThat(byCount.totalBytes()).isEqualTo(200);
         org.assertj.core.api.Assertions.assertThatThrownBy(() -> byCount.add(24, 1))
                 .isInstanceOf(RaftFatalError.class);
         byCount.freeUpTo(23);
-        assertThat(byCount.size()).isZero();
+        assertThat(byCount.totalBytes()).isZero();
         Inflights byBytes = new Inflights(20, 15);
         byBytes.add(1, 10);
         assertThat(byBytes.isFull()).isFalse();

@@ -70,7 +70,7 @@ class PackedEntriesTest {
     }
 
     private static void add(PackedEntries packed, Entry entry) {
-        PackedEntries.Room room = packed.reserve(List.of(entry));
+        PackedEntries.ReservedSpace room = packed.reserve(List.of(entry));
         room.fill();
         packed.add(room);
     }
@@ -80,9 +80,9 @@ class PackedEntriesTest {
         PackedEntries packed = new PackedEntries();
         add(packed, filled(1, PackedEntries.BLOCK_BYTES));
         add(packed, filled(2, 100));
-        PackedEntries.Room abandoned =
+        PackedEntries.ReservedSpace abandoned =
                 packed.reserve(List.of(filled(3, 2 * PackedEntries.BLOCK_BYTES)));
-        packed.drop(1);
+        packed.dropFirst(1);
         abandoned.fill();
         add(packed, filled(4, PackedEntries.BLOCK_BYTES));
         assertThat(packed.get(0)).isEqualTo(filled(2, 100));
@@ -96,7 +96,7 @@ class PackedEntriesTest {
         Entry read = packed.get(0);
         for (int i = 0; i < 5; i++) {
             add(packed, filled(2, PackedEntries.BLOCK_BYTES));
-            packed.drop(1);
+            packed.dropFirst(1);
         }
         assertThat(read).isEqualTo(filled(1, PackedEntries.BLOCK_BYTES));
     }
@@ -106,8 +106,8 @@ class PackedEntriesTest {
         PackedEntries packed = new PackedEntries();
         add(packed, filled(1, 100 * PackedEntries.BLOCK_BYTES));
         add(packed, filled(2, 10));
-        packed.drop(1);
-        assertThat(packed.reservedBytes()).isEqualTo(2 * PackedEntries.BLOCK_BYTES);
+        packed.dropFirst(1);
+        assertThat(packed.allocatedBytes()).isEqualTo(2 * PackedEntries.BLOCK_BYTES);
         assertThat(packed.get(0)).isEqualTo(filled(2, 10));
     }
 }

@@ -36,14 +36,14 @@ final class PlantedBugs {
         TWO_UNAPPLIED_CONF_CHANGES(LeaderSteps.class, "confChangeRefusal"),
         JOINT_COMMIT_BY_INCOMING_ALONE(JointConfig.class, "committedIndex"),
         ELECTED_BY_MINORITY(Majority.class, "voteResult"),
-        READ_AT_LEADERS_COMMIT_INDEX(LeaderShortcuts.class, "declared"),
-        FOLLOWER_READS_AT_LEADERS_COMMIT_INDEX(FollowerReads.Read.class, "mayBeCommitted"),
+        READ_AT_LEADERS_COMMIT_INDEX(LeaderShortcuts.class, "declaredIndex"),
+        FOLLOWER_READS_AT_LEADERS_COMMIT_INDEX(FollowerReads.Read.class, "highestPossibleCommit"),
         FOLLOWER_CONFIRMS_WITHOUT_MAJORITY(FollowerReads.Read.class, "hasMajority"),
         TWO_TERMS_COUNTED_TOGETHER(FollowerShortcuts.class, "isOfThisTerm", "forgetDeclaration"),
-        FOLLOWER_COUNTS_LEARNER(FollowerShortcuts.class, "storedByMajority"),
+        FOLLOWER_COUNTS_LEARNER(FollowerShortcuts.class, "indexStoredByMajority"),
         FOLLOWER_COUNTS_WITH_STALE_CONFIGURATION(
                 FollowerShortcuts.class, "hasLeadersConfiguration"),
-        FOLLOWER_COUNTS_BEFORE_SYNC(FollowerShortcuts.class, "storedInTerm");
+        FOLLOWER_COUNTS_BEFORE_SYNC(FollowerShortcuts.class, "storedIndexInTerm");
 
         final Class<?> target;
 
@@ -211,7 +211,7 @@ final class PlantedBugs {
         IdSet voters = config.voters().incoming();
         long[] stored =
                 voters.union(config.learners()).toList().stream()
-                        .mapToLong(follower::storedBy)
+                        .mapToLong(follower::indexStoredBy)
                         .sorted()
                         .toArray();
         return voters.isEmpty() ? 0 : stored[stored.length - voters.size() / 2 - 1];

@@ -15,7 +15,7 @@ final class UnstableLogTest {
     @Test
     void largeEntriesLeaveMemoryOnceTheyAreStored() throws ReflectiveOperationException {
         Bytes data = Bytes.wrap(new byte[MEBIBYTE]);
-        UnstableLog log = new UnstableLog(1, new NodeLog(RaftLogger.NONE));
+        UnstableLog log = new UnstableLog(1, new NodeLogger(RaftLogger.NONE));
         log.truncateAndAppend(List.of(Entry.of(1, 1, EntryType.NORMAL, data)));
         for (long index = 2; index < 100; index++) {
             log.truncateAndAppend(List.of(Entry.of(1, index, EntryType.NORMAL, data)));

@@ -49,10 +49,11 @@ class WireFormTest {
     @Test
     void entryWithNewPositionSharesThePayloadButNotTheReceivedBytes() throws RaftDecodeException {
         byte[] received = Entry.proposal(new byte[] {1, 2, 3}).toBytes();
-        Entry placed = Entry.decode(received, 0, received.length).placedAt(3, 9, WireForm.V3_7);
+        Entry placed =
+                Entry.decode(received, 0, received.length).withTermAndIndex(3, 9, WireForm.V3_7);
         assertThat(placed.dataArray()).isSameAs(received);
         assertThat(hex(placed.toBytes())).isEqualTo("10 03 18 09 22 03 01 02 03");
-        assertThat(hex(placed.placedAt(3, 9, WireForm.V3_5).toBytes()))
+        assertThat(hex(placed.withTermAndIndex(3, 9, WireForm.V3_5).toBytes()))
                 .isEqualTo("08 00 10 03 18 09 22 03 01 02 03");
     }
 

@@ -30,7 +30,7 @@ final class CommitTimer {
      * The time since the start of the last finished commit; {@link Long#MAX_VALUE} if there is
      * none.
      */
-    long lastAgeNanos(long nowNanos) {
+    long nanosSinceLastCommitStart(long nowNanos) {
         long started = lastStartedNanos;
         return started == NONE ? Long.MAX_VALUE : Math.max(0, nowNanos - started);
     }

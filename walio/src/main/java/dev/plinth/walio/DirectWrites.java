@@ -29,7 +29,7 @@ final class DirectWrites {
     static boolean areSupported(Disk disk, Path directory) throws IOException {
         Path path = directory.resolve("probe-direct.tmp");
         try {
-            String refusal = refusal(disk, path);
+            String refusal = probeForRefusal(disk, path);
             if (!refusal.isEmpty()) {
                 LOG.log(
                         System.Logger.Level.INFO,
@@ -47,7 +47,7 @@ final class DirectWrites {
     }
 
     /** Tries a direct write. Returns why it is not possible, or an empty string if it is. */
-    private static String refusal(Disk disk, Path path) throws IOException {
+    private static String probeForRefusal(Disk disk, Path path) throws IOException {
         boolean wasOpened = false;
         try (DiskFile file =
                         disk.open(
@@ -63,8 +63,8 @@ final class DirectWrites {
             if (alignment > 0 && BLOCK % alignment != 0) {
                 return "direct writes have to be multiples of " + alignment + " bytes";
             }
-            // Start at an odd multiple of a block, both in memory and in the file: the log's writes
-            // are not aligned to anything larger either.
+            // Align the write to one block but not to two, both in memory and in the file, because
+            // the log's writes guarantee no more than that.
             file.pwrite(arena.allocate(2L * BLOCK, 2L * BLOCK).asSlice(BLOCK, BLOCK), BLOCK);
             return "";
         } catch (PosixException e) {

@@ -12,9 +12,9 @@ import java.util.List;
  * segment that a restart still needs. Any thread may use this class.
  */
 final class HeldSegments {
-    private record Held(SegmentName name, SegmentFile file) {}
+    private record Segment(SegmentName name, SegmentFile file) {}
 
-    private final List<Held> segments = new ArrayList<>();
+    private final List<Segment> segments = new ArrayList<>();
 
     /**
      * Adds the next segment. Its number must be one higher than the last, or replay would reject
@@ -25,16 +25,16 @@ final class HeldSegments {
             throw new IllegalStateException(
                     "segment " + name.fileName() + " after " + lastName().fileName());
         }
-        segments.add(new Held(name, file));
+        segments.add(new Segment(name, file));
     }
 
     /** Adopts the files that a recovery opened. Only the last one needs direct writes. */
-    synchronized void adopt(Disk disk, Recovery recovery, WritePath path, boolean sync)
+    synchronized void adopt(Disk disk, Recovery recovery, WritePath writePath, boolean sync)
             throws IOException {
         List<DiskFile> files = recovery.files();
         for (int i = 0; i < files.size(); i++) {
             boolean isTail = i == files.size() - 1;
-            WritePath segmentWritePath = isTail ? path : path.buffered();
+            WritePath segmentWritePath = isTail ? writePath : writePath.buffered();
             add(
                     recovery.names().get(i),
                     SegmentFile.adopt(disk, files.get(i), segmentWritePath, sync));
@@ -52,20 +52,20 @@ final class HeldSegments {
     /** The total size of the held segments. */
     synchronized long bytes() throws IOException {
         long bytes = 0;
-        for (Held segment : segments) {
+        for (Segment segment : segments) {
             bytes += segment.file.writer().size();
         }
         return bytes;
     }
 
     synchronized List<SegmentName> names() {
-        return segments.stream().map(Held::name).toList();
+        return segments.stream().map(Segment::name).toList();
     }
 
     /**
-     * Removes and returns the segments that replay from {@code index} does not need, for the caller
-     * to {@link #unlock}. The last segment that starts below the index stays, because it may
-     * contain the entry at the index.
+     * Removes and returns the segments that replay from {@code index} does not need. The caller
+     * passes them to {@link #closeFiles}. The last segment that starts below the index stays,
+     * because it may contain the entry at the index.
      */
     synchronized List<SegmentFile> releaseTo(long index) {
         int keepFrom = segments.size() - 1;
@@ -82,26 +82,27 @@ final class HeldSegments {
     }
 
     /** Removes and returns all segments but the last one. */
-    synchronized List<SegmentFile> releaseOlder() {
+    synchronized List<SegmentFile> releaseAllButLast() {
         return releaseBefore(segments.size() - 1);
     }
 
     private List<SegmentFile> releaseBefore(int keepFrom) {
-        List<Held> gone = segments.subList(0, keepFrom);
-        List<SegmentFile> files = gone.stream().map(Held::file).toList();
+        List<Segment> gone = segments.subList(0, keepFrom);
+        List<SegmentFile> files = gone.stream().map(Segment::file).toList();
         gone.clear();
         return files;
     }
 
     synchronized void closeAll() throws IOException {
-        unlock(releaseBefore(segments.size()));
+        closeFiles(releaseBefore(segments.size()));
     }
 
     /**
      * Closes released segments, which gives up their locks. It closes all of them even if one
-     * fails. That does not wait for the disk, because they are durable and keep their names.
+     * fails. Closing does not wait for the disk, because the files are already durable, and are not
+     * deleted.
      */
-    static void unlock(List<SegmentFile> files) throws IOException {
+    static void closeFiles(List<SegmentFile> files) throws IOException {
         IOException failed = null;
         for (SegmentFile file : files) {
             try {

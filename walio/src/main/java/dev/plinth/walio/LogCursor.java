@@ -39,29 +39,29 @@ public final class LogCursor {
     }
 
     /**
-     * Reads the next entries, until their size is at least {@code bytesMin} or they reach {@code
+     * Reads the next entries, until their size is at least {@code targetBytes} or they reach {@code
      * lastIndex}.
      *
      * @param lastIndex the last entry to read, which must be durable
      * @param termOf gives the term of the entry at an index. Records with another term are skipped
      * @throws IOException if the entries are gone or damaged
      */
-    public List<LogEntry> read(long lastIndex, long bytesMin, LongUnaryOperator termOf)
+    public List<LogEntry> read(long lastIndex, long targetBytes, LongUnaryOperator termOf)
             throws IOException {
         List<LogEntry> entries = new ArrayList<>();
         long bytes = 0;
         SegmentName current =
                 segment != null ? segment : directory.segmentsFrom(nextIndex).getFirst();
-        while (nextIndex <= lastIndex && bytes < bytesMin) {
+        while (nextIndex <= lastIndex && bytes < targetBytes) {
             Path path = directory.resolve(current);
             try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ);
                     RecordScanner scanner = new RecordScanner(List.of(file))) {
                 scanner.resume(offset, crc);
-                while (nextIndex <= lastIndex && bytes < bytesMin && scanner.next()) {
+                while (nextIndex <= lastIndex && bytes < targetBytes && scanner.next()) {
                     // Entries before nextIndex are decoded without their bytes, and skipped below.
                     LogEntry entry =
                             scanner.type() == Frame.TYPE_ENTRY
-                                    ? RecordCodec.entry(
+                                    ? RecordCodec.decodeEntry(
                                             scanner.data(), /* snapshotIndex= */ nextIndex - 1)
                                     : null;
                     if (entry != null
@@ -80,7 +80,7 @@ public final class LogCursor {
             } catch (MalformedMessageException e) {
                 throw WalException.in(WalException.Kind.MALFORMED, path, path + ": " + e.reason());
             }
-            if (nextIndex <= lastIndex && bytes < bytesMin) {
+            if (nextIndex <= lastIndex && bytes < targetBytes) {
                 current = segmentAfter(current);
                 offset = 0;
             }

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Lists and checks the names of the segment files in the directory of a write-ahead log. It has no
- * state, so any thread may use it.
+ * Lists the segment files in the directory of a write-ahead log, checks their names, and opens them
+ * for reading. It has no state, so any thread may use it.
  */
 final class LogDirectory {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");

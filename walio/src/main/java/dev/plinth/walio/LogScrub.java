@@ -29,11 +29,11 @@ public final class LogScrub implements AutoCloseable {
     /** The last segment checked in this pass; null if none has been. */
     private @Nullable Path lastChecked;
 
-    /** Why the first segment that this pass could not open was skipped; null if there is none. */
+    /** The first failure to open a segment in this pass; null if there was none. */
     private @Nullable IOException firstOpenFailure;
 
     /** The segment being checked; null between two segments. */
-    private @Nullable Reading reading;
+    private @Nullable SegmentCheck currentCheck;
 
     /** Creates a scrub; the first turn begins a pass. */
     public LogScrub(Disk disk, WriteAheadLog log) {
@@ -58,10 +58,10 @@ public final class LogScrub implements AutoCloseable {
      *     cannot read it ({@link dev.plinth.walio.io.Errno#EIO})
      */
     public Turn turn(long bytesMax) throws IOException {
-        Reading current = reading;
+        SegmentCheck current = currentCheck;
         if (current == null) {
             current = openNext();
-            reading = current;
+            currentCheck = current;
         }
         if (current == null) {
             IOException failure = firstOpenFailure;
@@ -76,9 +76,9 @@ public final class LogScrub implements AutoCloseable {
         try {
             isAtEnd = current.advance(bytesMax);
         } catch (IOException e) {
-            boolean isHeld = log.segments().contains(current.path);
+            boolean isStillInLog = log.segments().contains(current.path);
             finishSegment(current);
-            if (isHeld) {
+            if (isStillInLog) {
                 endPass();
                 throw e;
             }
@@ -96,7 +96,7 @@ public final class LogScrub implements AutoCloseable {
      * Opens the next unchecked segment together with its successor, which must be complete too.
      * Returns null at the end of the pass.
      */
-    private @Nullable Reading openNext() {
+    private @Nullable SegmentCheck openNext() {
         List<Path> segments = log.segments();
         Path last = lastChecked;
         // The last segment is still being written, so it cannot be a successor.
@@ -104,7 +104,7 @@ public final class LogScrub implements AutoCloseable {
             Path path = segments.get(i);
             if (last == null || path.getFileName().compareTo(last.getFileName()) > 0) {
                 try {
-                    return Reading.open(disk, path, segments.get(i + 1));
+                    return SegmentCheck.open(disk, path, segments.get(i + 1));
                 } catch (IOException e) {
                     if (firstOpenFailure == null && log.segments().contains(path)) {
                         firstOpenFailure = e;
@@ -120,28 +120,28 @@ public final class LogScrub implements AutoCloseable {
         firstOpenFailure = null;
     }
 
-    private void finishSegment(Reading current) throws IOException {
+    private void finishSegment(SegmentCheck current) throws IOException {
         lastChecked = current.path;
-        reading = null;
+        currentCheck = null;
         current.close();
     }
 
     @Override
     public void close() throws IOException {
-        Reading current = reading;
+        SegmentCheck current = currentCheck;
         if (current != null) {
             finishSegment(current);
         }
     }
 
     /** A segment being checked, and its successor. */
-    private static final class Reading {
+    private static final class SegmentCheck {
         final Path path;
         final RecordScanner scanner;
         final long segmentBytes;
         private final List<DiskFile> files;
 
-        private Reading(List<DiskFile> files) throws IOException {
+        private SegmentCheck(List<DiskFile> files) throws IOException {
             this.files = files;
             DiskFile segment = files.getFirst();
             path = segment.path();
@@ -150,10 +150,10 @@ public final class LogScrub implements AutoCloseable {
             scanner = new RecordScanner(files, Arena::ofShared);
         }
 
-        static Reading open(Disk disk, Path segment, Path successor) throws IOException {
+        static SegmentCheck open(Disk disk, Path segment, Path successor) throws IOException {
             List<DiskFile> files = LogDirectory.openForReading(disk, List.of(segment, successor));
             try {
-                return new Reading(files);
+                return new SegmentCheck(files);
             } catch (IOException | RuntimeException e) {
                 LogDirectory.closeAll(files, e);
                 throw e;

@@ -26,8 +26,11 @@ final class PurgedSegments {
      */
     static final int FILES_MAX = 64;
 
-    /** The limit while the disk has no room for {@link #FILES_MAX} further segments. */
-    static final int FEW_FILES_MAX = 8;
+    /**
+     * The limit in place of {@link #FILES_MAX} while fewer than {@code FILES_MAX} segments fit on
+     * the disk.
+     */
+    static final int LOW_SPACE_FILES_MAX = 8;
 
     /** The usual number of bytes that one {@link #shrink} frees. */
     static final long STEP_BYTES = 256 << 10;
@@ -42,10 +45,10 @@ final class PurgedSegments {
     static final int STEPS_MAX = 1000;
 
     /** A deleted file, and its remaining size. */
-    private record Item(DiskFile file, long bytes) {}
+    private record DeletedFile(DiskFile file, long bytes) {}
 
     private final long stepBytesMin;
-    private final Deque<Item> items = new ArrayDeque<>();
+    private final Deque<DeletedFile> queue = new ArrayDeque<>();
     private long stepBytes;
     private int filesMax = FILES_MAX;
     private boolean isClosed;
@@ -58,18 +61,18 @@ final class PurgedSegments {
      * Sets how many files may wait, and frees those beyond that limit.
      *
      * @param freeSegments how many segments still fit on the disk. If they are fewer than {@link
-     *     #FEW_FILES_MAX}, the space matters more than the delay of commits, and all files are
-     *     freed at once
+     *     #LOW_SPACE_FILES_MAX}, the space matters more than the delay of commits, and all files
+     *     are freed at once
      */
     void beginPurge(long freeSegments) {
         synchronized (this) {
             if (freeSegments >= FILES_MAX) {
                 filesMax = FILES_MAX;
             } else {
-                filesMax = freeSegments >= FEW_FILES_MAX ? FEW_FILES_MAX : 0;
+                filesMax = freeSegments >= LOW_SPACE_FILES_MAX ? LOW_SPACE_FILES_MAX : 0;
             }
         }
-        for (Item item = pollExcess(); item != null; item = pollExcess()) {
+        for (DeletedFile item = pollExcess(); item != null; item = pollExcess()) {
             closeAndFree(item.file);
         }
     }
@@ -83,7 +86,7 @@ final class PurgedSegments {
     void add(DiskFile file) {
         boolean isKept = false;
         try {
-            isKept = file.isLastReference() && offer(new Item(file, file.size()));
+            isKept = file.isLastReference() && offer(new DeletedFile(file, file.size()));
         } catch (IOException _) {
             // Some file systems cannot tell who uses a file. It is then closed below.
         } finally {
@@ -93,41 +96,41 @@ final class PurgedSegments {
         }
     }
 
-    private synchronized boolean offer(Item item) {
-        if (!hasRoom()) {
+    private synchronized boolean offer(DeletedFile item) {
+        if (!queueHasRoom()) {
             return false;
         }
-        items.addLast(item);
-        long backlogBytes = items.stream().mapToLong(Item::bytes).sum();
+        queue.addLast(item);
+        long backlogBytes = queue.stream().mapToLong(DeletedFile::bytes).sum();
         stepBytes = Math.max(stepBytesMin, backlogBytes / STEPS_MAX);
         return true;
     }
 
-    private synchronized boolean hasRoom() {
-        return !isClosed && items.size() < filesMax;
+    private synchronized boolean queueHasRoom() {
+        return !isClosed && queue.size() < filesMax;
     }
 
     synchronized boolean isEmpty() {
-        return items.isEmpty();
+        return queue.isEmpty();
     }
 
     /** Frees a piece of the oldest file. Returns false if no file is waiting. */
     boolean shrink() {
-        Item item;
-        long rest;
+        DeletedFile item;
+        long remainingBytes;
         synchronized (this) {
-            item = items.pollFirst();
+            item = queue.pollFirst();
             if (item == null) {
                 return false;
             }
-            rest = item.bytes - stepBytes;
+            remainingBytes = item.bytes - stepBytes;
         }
         boolean isKept = false;
         try {
             // A deleted file can still be opened through /proc, so each step asks again.
-            if (rest > 0 && item.file.isLastReference()) {
-                item.file.ftruncate(rest);
-                isKept = putBack(new Item(item.file, rest));
+            if (remainingBytes > 0 && item.file.isLastReference()) {
+                item.file.ftruncate(remainingBytes);
+                isKept = putBack(new DeletedFile(item.file, remainingBytes));
             }
         } catch (IOException _) {
             // The file is closed below, which works even on a full disk. If the disk is broken, the
@@ -140,14 +143,14 @@ final class PurgedSegments {
         return true;
     }
 
-    private synchronized boolean putBack(Item item) {
-        return hasRoom() && items.offerFirst(item);
+    private synchronized boolean putBack(DeletedFile item) {
+        return queueHasRoom() && queue.offerFirst(item);
     }
 
     /** Frees all files at once. Returns false if there were none. */
     boolean freeAll() {
         boolean hasFreed = false;
-        for (Item item = poll(); item != null; item = poll()) {
+        for (DeletedFile item = poll(); item != null; item = poll()) {
             closeAndFree(item.file);
             hasFreed = true;
         }
@@ -162,12 +165,12 @@ final class PurgedSegments {
         freeAll();
     }
 
-    private synchronized @Nullable Item poll() {
-        return items.pollFirst();
+    private synchronized @Nullable DeletedFile poll() {
+        return queue.pollFirst();
     }
 
-    private synchronized @Nullable Item pollExcess() {
-        return items.size() > filesMax ? items.pollFirst() : null;
+    private synchronized @Nullable DeletedFile pollExcess() {
+        return queue.size() > filesMax ? queue.pollFirst() : null;
     }
 
     private static void closeAndFree(DiskFile file) {

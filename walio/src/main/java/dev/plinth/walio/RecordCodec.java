@@ -18,7 +18,8 @@ final class RecordCodec {
      * Decodes a raftpb.Entry, whose fields are Type 1, Term 2, Index 3, Data 4. An entry at or
      * below {@code snapshotIndex} is returned without its bytes, because nobody needs them.
      */
-    static LogEntry entry(MemorySegment data, long snapshotIndex) throws MalformedMessageException {
+    static LogEntry decodeEntry(MemorySegment data, long snapshotIndex)
+            throws MalformedMessageException {
         long type = 0;
         long term = 0;
         long index = 0;
@@ -40,7 +41,7 @@ final class RecordCodec {
     }
 
     /** Decodes a raftpb.HardState, whose fields are term 1, vote 2, commit 3. */
-    static LogState state(MemorySegment data) throws MalformedMessageException {
+    static LogState decodeState(MemorySegment data) throws MalformedMessageException {
         long term = 0;
         long vote = 0;
         long commit = 0;
@@ -57,7 +58,7 @@ final class RecordCodec {
     }
 
     /** Decodes a walpb.Snapshot, whose fields are index 1, term 2, conf_state 3. */
-    static SnapshotMark snapshot(MemorySegment data) throws MalformedMessageException {
+    static SnapshotMark decodeSnapshotMark(MemorySegment data) throws MalformedMessageException {
         long index = 0;
         long term = 0;
         byte[] confState = null;

@@ -40,10 +40,10 @@ public final class RecordScanner implements AutoCloseable {
     private static final int WINDOW_BYTES = 1 << 20;
 
     private final List<DiskFile> files;
-    private final long[] sizes;
+    private final long[] fileSizes;
     private final Crc32cChain chain = new Crc32cChain();
     private final ProtoFields fields = new ProtoFields();
-    private final Supplier<Arena> arenas;
+    private final Supplier<Arena> arenaFactory;
     private Arena arena;
 
     /**
@@ -52,12 +52,13 @@ public final class RecordScanner implements AutoCloseable {
      */
     private MemorySegment window;
 
-    private ByteBuffer windowBytes;
+    private ByteBuffer windowBuffer;
     private long windowStart;
     private long windowLength;
-    private int currentFile;
+    private int currentFileIndex;
     private long nextOffset;
 
+    /** Where the current record begins in its file. */
     private long offset;
 
     /** Where the last parsed record ends, even if its crc was wrong. */
@@ -80,20 +81,20 @@ public final class RecordScanner implements AutoCloseable {
     }
 
     /**
-     * Creates a scanner that takes its memory from {@code arenas}. With shared arenas, another
-     * thread may continue or close it.
+     * Creates a scanner that takes its memory from {@code arenaFactory}. With shared arenas,
+     * another thread may continue or close it.
      */
-    RecordScanner(List<DiskFile> files, Supplier<Arena> arenas) throws IOException {
+    RecordScanner(List<DiskFile> files, Supplier<Arena> arenaFactory) throws IOException {
         this.files = List.copyOf(files);
-        this.arenas = arenas;
-        this.sizes = new long[files.size()];
-        for (int i = 0; i < sizes.length; i++) {
-            sizes[i] = files.get(i).size();
+        this.arenaFactory = arenaFactory;
+        this.fileSizes = new long[files.size()];
+        for (int i = 0; i < fileSizes.length; i++) {
+            fileSizes[i] = files.get(i).size();
         }
-        this.arena = arenas.get();
-        long longest = Arrays.stream(sizes).max().orElse(0);
+        this.arena = arenaFactory.get();
+        long longest = Arrays.stream(fileSizes).max().orElse(0);
         this.window = arena.allocate(Math.clamp(longest, Frame.SECTOR_BYTES, WINDOW_BYTES));
-        this.windowBytes = window.asByteBuffer();
+        this.windowBuffer = window.asByteBuffer();
     }
 
     /**
@@ -104,20 +105,20 @@ public final class RecordScanner implements AutoCloseable {
      *     not advance
      */
     public boolean next() throws IOException {
-        while (currentFile < files.size()) {
+        while (currentFileIndex < files.size()) {
             long available = fetch(nextOffset, Frame.WORD_BYTES);
             if (available > 0 && available < Frame.WORD_BYTES) {
                 throw failure(WalException.Kind.UNEXPECTED_END, "");
             }
-            long word = available == 0 ? 0 : window.get(WORD, nextOffset - windowStart);
-            if (word != 0) {
-                read(word);
+            long lengthWord = available == 0 ? 0 : window.get(WORD, nextOffset - windowStart);
+            if (lengthWord != 0) {
+                readRecord(lengthWord);
                 return true;
             }
             if (isLastFile()) {
                 return false;
             }
-            currentFile++;
+            currentFileIndex++;
             nextOffset = 0;
             windowLength = 0;
         }
@@ -134,21 +135,24 @@ public final class RecordScanner implements AutoCloseable {
         chainValue = crcBefore;
     }
 
-    private void read(long word) throws IOException {
-        long recordBytes = Frame.recordBytes(word);
-        int padBytes = Frame.padBytes(word);
+    private void readRecord(long lengthWord) throws IOException {
+        long recordBytes = Frame.recordBytes(lengthWord);
+        int padBytes = Frame.declaredPadding(lengthWord);
         // This limit does not subtract the length word. The fetch below catches a record that is
         // too long by that much.
-        long limit = sizes[currentFile] - nextOffset - padBytes;
+        long limit = fileSizes[currentFileIndex] - nextOffset - padBytes;
         if (recordBytes > limit) {
-            throw failure(WalException.Kind.UNEXPECTED_END, tooLong(recordBytes, padBytes, limit));
+            throw failure(
+                    WalException.Kind.UNEXPECTED_END, tooLongMessage(recordBytes, padBytes, limit));
         }
-        if (padBytes != Frame.padding(recordBytes)) {
+        if (padBytes != Frame.paddingFor(recordBytes)) {
             // etcd accepts this and continues at an offset that is not a multiple of 8, where a
             // length word could be torn.
             throw failure(
                     WalException.Kind.MALFORMED,
-                    "length word " + Long.toHexString(word) + ": padding does not fit the length");
+                    "length word "
+                            + Long.toHexString(lengthWord)
+                            + ": padding does not fit the length");
         }
         long bodyOffset = nextOffset + Frame.WORD_BYTES;
         long bodyBytes = recordBytes + padBytes;
@@ -159,7 +163,7 @@ public final class RecordScanner implements AutoCloseable {
         try {
             parse(bodyOffset - windowStart, recordBytes);
         } catch (MalformedMessageException e) {
-            throw failure(unlessTorn(WalException.Kind.MALFORMED, bodyBytes), e.reason());
+            throw failure(kindUnlessTorn(WalException.Kind.MALFORMED, bodyBytes), e.reason());
         }
         endOffset = bodyOffset + bodyBytes;
         checkCrc(bodyBytes);
@@ -167,21 +171,22 @@ public final class RecordScanner implements AutoCloseable {
         nextOffset = endOffset;
     }
 
-    private String tooLong(long recordBytes, int padBytes, long limit) {
+    private String tooLongMessage(long recordBytes, int padBytes, long limit) {
         return String.format(
                 Locale.ROOT,
                 "[wal] max entry size limit exceeded when reading \"%s\", recBytes: %d,"
                         + " fileSize(%d) - offset(%d) - padBytes(%d) = entryLimit(%d)",
                 file().path().getFileName(),
                 recordBytes,
-                sizes[currentFile],
+                fileSizes[currentFileIndex],
                 nextOffset,
                 padBytes,
                 limit);
     }
 
     /**
-     * Parses the walpb.Record in this range of the window. Its fields are type 1, crc 2, data 3.
+     * Parses the walpb.Record in this range of the window. Field 1 is the type, 2 the crc, and 3
+     * the data.
      */
     private void parse(long start, long length) throws MalformedMessageException {
         type = 0;
@@ -208,19 +213,20 @@ public final class RecordScanner implements AutoCloseable {
             // 0 means that nothing has been read yet. A log whose old segments were purged starts
             // with any crc.
             if (computed != 0 && computed != crc) {
-                throw failure(WalException.Kind.CRC_MISMATCH, mismatch(computed));
+                throw failure(WalException.Kind.CRC_MISMATCH, mismatchMessage(computed));
             }
             chain.seed(crc);
             return;
         }
-        computed = chain.update(windowBytes, (int) dataOffset, (int) dataLength);
+        computed = chain.update(windowBuffer, (int) dataOffset, (int) dataLength);
         if (computed != crc) {
-            WalException.Kind kind = unlessTorn(WalException.Kind.CRC_MISMATCH, bodyBytes);
-            throw failure(kind, kind == WalException.Kind.CRC_MISMATCH ? mismatch(computed) : "");
+            WalException.Kind kind = kindUnlessTorn(WalException.Kind.CRC_MISMATCH, bodyBytes);
+            throw failure(
+                    kind, kind == WalException.Kind.CRC_MISMATCH ? mismatchMessage(computed) : "");
         }
     }
 
-    private String mismatch(int computed) {
+    private String mismatchMessage(int computed) {
         return "expected: "
                 + Integer.toHexString(crc)
                 + " computed: "
@@ -230,7 +236,7 @@ public final class RecordScanner implements AutoCloseable {
     /**
      * Returns UNEXPECTED_END if the bad record looks like a torn write, and otherwise {@code kind}.
      */
-    private WalException.Kind unlessTorn(WalException.Kind kind, long bodyBytes) {
+    private WalException.Kind kindUnlessTorn(WalException.Kind kind, long bodyBytes) {
         return isLastFile() && hasZeroSector(nextOffset + Frame.WORD_BYTES, bodyBytes)
                 ? WalException.Kind.UNEXPECTED_END
                 : kind;
@@ -278,7 +284,8 @@ public final class RecordScanner implements AutoCloseable {
                 growWindow(length);
             }
             windowStart = from;
-            long wanted = Math.min(window.byteSize(), Math.max(0, sizes[currentFile] - from));
+            long wanted =
+                    Math.min(window.byteSize(), Math.max(0, fileSizes[currentFileIndex] - from));
             windowLength = wanted == 0 ? 0 : file().pread(window.asSlice(0, wanted), from);
         }
         return Math.min(length, windowStart + windowLength - from);
@@ -290,9 +297,9 @@ public final class RecordScanner implements AutoCloseable {
             throw failure(WalException.Kind.MALFORMED, "a record of " + length + " bytes");
         }
         Arena old = arena;
-        arena = arenas.get();
+        arena = arenaFactory.get();
         window = arena.allocate(length);
-        windowBytes = window.asByteBuffer();
+        windowBuffer = window.asByteBuffer();
         old.close();
     }
 
@@ -301,7 +308,7 @@ public final class RecordScanner implements AutoCloseable {
     }
 
     private boolean isLastFile() {
-        return currentFile == files.size() - 1;
+        return currentFileIndex == files.size() - 1;
     }
 
     /**
@@ -329,12 +336,12 @@ public final class RecordScanner implements AutoCloseable {
 
     /** The file of the current record, or the one in which reading ended. */
     public DiskFile file() {
-        return files.get(Math.min(currentFile, files.size() - 1));
+        return files.get(Math.min(currentFileIndex, files.size() - 1));
     }
 
     /** The position of {@link #file} in the list of files, from 0. */
     int fileIndex() {
-        return Math.min(currentFile, files.size() - 1);
+        return Math.min(currentFileIndex, files.size() - 1);
     }
 
     /** File offset at which the next record starts: right after the last good one. */

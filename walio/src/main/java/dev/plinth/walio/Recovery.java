@@ -14,8 +14,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Opens an existing write-ahead log for appending. It locks the segments, makes sure that the data
- * it reads is durable, replays it, and rejects damage that would make etcd lose data. No file
- * changes until all checks have passed.
+ * it reads is durable, and replays it. It rejects damage that etcd would accept at the cost of
+ * losing data. No file changes until all checks have passed. The caller then calls {@link
+ * #clearTail}, which clears the space after the last good record.
+ *
+ * <p>{@link #resume} is a faster way to open a log that another process has just closed cleanly.
  */
 final class Recovery {
     private final Disk disk;
@@ -24,15 +27,18 @@ final class Recovery {
     private final List<DiskFile> files = new ArrayList<>();
     private final Replay replay;
 
-    /** How the previous process says it has left the log. Null unless this is a {@link #resume}. */
-    private @Nullable ClosedLog closed;
+    /**
+     * The previous process's description of the log that it has closed. Null unless this is a
+     * {@link #resume}.
+     */
+    private @Nullable ClosedLog closedLog;
 
     /** Whether the log ends with a record that a crash has left incomplete. */
     private boolean isTorn;
 
     // The running crc, and the offset in the last segment, after the last good record.
     private int crc;
-    private long end;
+    private long endOffset;
 
     private Recovery(Disk disk, LogDirectory directory, SnapshotMark from) throws IOException {
         this.disk = disk;
@@ -52,9 +58,9 @@ final class Recovery {
         try {
             directory.warnOfOtherFiles();
             recovery.lockSegments();
-            recovery.makeDurableWhatIsRead();
+            recovery.syncSegments();
             recovery.replayAll();
-            recovery.check(requiredIndex);
+            recovery.requireNoLostData(requiredIndex);
             return recovery;
         } catch (IOException | RuntimeException e) {
             LogDirectory.closeAll(recovery.files, e);
@@ -75,8 +81,8 @@ final class Recovery {
         try {
             Recovery recovery = new Recovery(disk, directory, from);
             locked = recovery.files;
-            if (recovery.replaysAs(closed)) {
-                recovery.check(requiredIndex);
+            if (recovery.replayAndMatch(closed)) {
+                recovery.requireNoLostData(requiredIndex);
                 return recovery;
             }
         } catch (WalException _) {
@@ -92,19 +98,19 @@ final class Recovery {
     }
 
     /**
-     * Locks and replays the log. Returns whether it ends as the previous process has described, and
-     * has committed its newest snapshot mark.
+     * Locks and replays the log. Returns whether it ends where the previous process has said, and
+     * its commit index has reached the newest snapshot mark.
      */
-    private boolean replaysAs(ClosedLog described) throws IOException {
+    private boolean replayAndMatch(ClosedLog described) throws IOException {
         if (!names.getLast().fileName().equals(described.segment())) {
             return false;
         }
-        closed = described;
+        closedLog = described;
         lockSegments();
         replayAll();
         long commit = replay.state().map(LogState::commit).orElse(0L);
         return !isTorn
-                && end == described.endOffset()
+                && endOffset == described.endOffset()
                 && Long.compareUnsigned(described.markIndex(), commit) <= 0;
     }
 
@@ -114,7 +120,7 @@ final class Recovery {
         Recovery recovery = new Recovery(disk, directory, from);
         try {
             recovery.lockSegments();
-            recovery.makeDurableWhatIsRead();
+            recovery.syncSegments();
         } catch (IOException | RuntimeException e) {
             LogDirectory.closeAll(recovery.files, e);
             throw e;
@@ -129,7 +135,7 @@ final class Recovery {
             Path path = directory.resolve(name);
             DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE);
             files.add(file);
-            SegmentFile.requireLock(file);
+            SegmentFile.lockOrThrow(file);
         }
     }
 
@@ -143,13 +149,13 @@ final class Recovery {
      * previous one is durable, and nothing is written after a failure. So for the older ones, which
      * may have been written with syncs off, a normal sync is enough.
      */
-    private void makeDurableWhatIsRead() throws IOException {
+    private void syncSegments() throws IOException {
         for (DiskFile file : files.subList(0, files.size() - 1)) {
             file.fdatasync();
         }
-        // These calls also store the data and names that a failed sync has left only in the page
-        // cache.
-        LostPages.restore(disk, last());
+        // After a failed sync, another sync is not enough. These calls also store the data and the
+        // directory entries that such a failure has left only in the page cache.
+        LostPages.restore(disk, lastFile());
         LostPages.restoreNames(disk, directory.path());
         Path parent = directory.path().toAbsolutePath().getParent();
         if (parent != null) {
@@ -160,8 +166,9 @@ final class Recovery {
     private void replayAll() throws IOException {
         // If the previous process has named an offset in the last segment, only the metadata and
         // the records from that offset on are read.
-        ClosedLog closedWithOffset = closed != null && closed.replayOffset() > 0 ? closed : null;
-        List<DiskFile> filesToRead = closedWithOffset == null ? files : List.of(last());
+        ClosedLog closedWithOffset =
+                closedLog != null && closedLog.replayOffset() > 0 ? closedLog : null;
+        List<DiskFile> filesToRead = closedWithOffset == null ? files : List.of(lastFile());
         try (RecordScanner scanner = new RecordScanner(filesToRead)) {
             try {
                 if (closedWithOffset != null) {
@@ -177,27 +184,27 @@ final class Recovery {
                 isTorn = true;
             }
             crc = scanner.chainValue();
-            end = scanner.nextOffset();
+            endOffset = scanner.nextOffset();
         }
     }
 
     /**
      * Throws if records follow the apparent end, or if committed or applied entries are missing.
      */
-    private void check(long requiredIndex) throws IOException {
+    private void requireNoLostData(long requiredIndex) throws IOException {
         replay.requireMetadata(directory.path());
-        TailRepair tail = new TailRepair(disk, last(), end);
+        TailRepair tail = new TailRepair(disk, lastFile(), endOffset);
         if (isTorn) {
             tail.requireNoRecordsInsideTornRecord();
         } else {
-            tail.requireNoRecordsBehindEnd();
+            tail.requireNoRecordsAfterEnd();
         }
         long commit = replay.state().map(LogState::commit).orElse(0L);
         if (Long.compareUnsigned(commit, replay.lastIndex()) > 0) {
             throw WalException.at(
                     WalException.Kind.COMMIT_OUT_OF_RANGE,
-                    last().path(),
-                    end,
+                    lastFile().path(),
+                    endOffset,
                     String.format(
                             Locale.ROOT,
                             "state.commit %d is out of range [%d, %d]",
@@ -208,8 +215,8 @@ final class Recovery {
         if (Long.compareUnsigned(requiredIndex, replay.lastIndex()) > 0) {
             throw WalException.at(
                     WalException.Kind.ENDS_EARLY,
-                    last().path(),
-                    end,
+                    lastFile().path(),
+                    endOffset,
                     String.format(
                             Locale.ROOT,
                             "the database holds entry %d, the log ends at %d",
@@ -223,12 +230,12 @@ final class Recovery {
      * was closed cleanly and resumed needs nothing.
      */
     void clearTail(long segmentBytes) throws IOException {
-        if (closed == null) {
-            new TailRepair(disk, last(), end).clearSpaceBehindEnd(isTorn, segmentBytes);
+        if (closedLog == null) {
+            new TailRepair(disk, lastFile(), endOffset).clearSpaceAfterEnd(isTorn, segmentBytes);
         }
     }
 
-    DiskFile last() {
+    DiskFile lastFile() {
         return files.getLast();
     }
 
@@ -253,7 +260,7 @@ final class Recovery {
     }
 
     /** Offset of the end of the last record in the last segment. */
-    long end() {
-        return end;
+    long endOffset() {
+        return endOffset;
     }
 }

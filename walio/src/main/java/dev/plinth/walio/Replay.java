@@ -69,7 +69,7 @@ public final class Replay {
     void readAll(RecordScanner scanner) throws IOException {
         try {
             while (scanner.next()) {
-                take(scanner);
+                applyRecord(scanner);
             }
         } finally {
             endFile = scanner.file().path();
@@ -77,24 +77,25 @@ public final class Replay {
         }
     }
 
-    /** Reads a segment up to its metadata, for a caller that then skips to the snapshot. */
+    /** Reads a segment up to its metadata record. The caller then skips ahead to the snapshot. */
     void readMetadata(RecordScanner scanner) throws IOException {
         lastSavedIndex = snapshot.index();
         while (metadata == null && scanner.next()) {
-            take(scanner);
+            applyRecord(scanner);
         }
     }
 
-    private void take(RecordScanner scanner) throws WalException {
+    private void applyRecord(RecordScanner scanner) throws WalException {
         MemorySegment data = scanner.data();
         try {
             switch (scanner.type()) {
-                case Frame.TYPE_METADATA -> takeMetadata(scanner, data);
+                case Frame.TYPE_METADATA -> applyMetadata(scanner, data);
                 case Frame.TYPE_ENTRY ->
-                        takeEntry(scanner, RecordCodec.entry(data, snapshot.index()));
-                case Frame.TYPE_STATE -> state = RecordCodec.state(data);
+                        applyEntry(scanner, RecordCodec.decodeEntry(data, snapshot.index()));
+                case Frame.TYPE_STATE -> state = RecordCodec.decodeState(data);
                 case Frame.TYPE_CRC -> {}
-                case Frame.TYPE_SNAPSHOT -> takeSnapshot(scanner, RecordCodec.snapshot(data));
+                case Frame.TYPE_SNAPSHOT ->
+                        applySnapshotMark(scanner, RecordCodec.decodeSnapshotMark(data));
                 default ->
                         throw failure(scanner, WalException.Kind.RECORD_TYPE, "" + scanner.type());
             }
@@ -103,7 +104,7 @@ public final class Replay {
         }
     }
 
-    private void takeMetadata(RecordScanner scanner, MemorySegment data) throws WalException {
+    private void applyMetadata(RecordScanner scanner, MemorySegment data) throws WalException {
         byte[] found = data.toArray(ValueLayout.JAVA_BYTE);
         if (metadata != null && !Arrays.equals(metadata, found)) {
             throw failure(scanner, WalException.Kind.METADATA_CONFLICT, "");
@@ -111,19 +112,18 @@ public final class Replay {
         metadata = found;
     }
 
-    private void takeEntry(RecordScanner scanner, LogEntry entry) throws WalException {
+    private void applyEntry(RecordScanner scanner, LogEntry entry) throws WalException {
         lastSavedIndex = entry.index();
         if (Long.compareUnsigned(entry.index(), snapshot.index()) <= 0) {
             // Normally, no entries have been collected yet. If some have, a newer leader has
-            // overwritten the log from this entry on, so they are void. etcd keeps them. The last
-            // term of its log can then be lower than the snapshot's, and it may vote for a
-            // candidate that lacks committed
-            // entries.
+            // overwritten the log from this entry on, so drop them. etcd keeps them, which is
+            // unsafe: the last term of its log can then be lower than the snapshot's, and it may
+            // vote for a candidate that lacks committed entries.
             entries.clear();
             return;
         }
-        long place = entry.index() - snapshot.index() - 1;
-        if (Long.compareUnsigned(place, entries.size()) > 0) {
+        long listIndex = entry.index() - snapshot.index() - 1;
+        if (Long.compareUnsigned(listIndex, entries.size()) > 0) {
             throw failure(
                     scanner,
                     WalException.Kind.INDEX_GAP,
@@ -137,11 +137,11 @@ public final class Replay {
                             entry.term(),
                             entries.size()));
         }
-        entries.subList((int) place, entries.size()).clear();
+        entries.subList((int) listIndex, entries.size()).clear();
         entries.add(entry);
     }
 
-    private void takeSnapshot(RecordScanner scanner, SnapshotMark mark) throws WalException {
+    private void applySnapshotMark(RecordScanner scanner, SnapshotMark mark) throws WalException {
         if (mark.index() == snapshot.index()) {
             if (mark.term() != snapshot.term()) {
                 throw failure(

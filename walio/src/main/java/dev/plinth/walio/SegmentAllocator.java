@@ -30,11 +30,16 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each segment is a new file. Reusing a purged file would save nothing: it would need zeros too,
  * because only zeros let a reader tell a torn write from damage. Also, another program may still
- * have it open or linked. The filler also frees the purged files ({@link PurgedSegments}).
+ * have it open or linked.
  *
- * <p>This background work is called the <em>filler</em>. One thread at a time does it: the log's
- * filler thread if it has one, and otherwise the callers of {@link #step} and {@link #take}. Any
- * thread may call the other methods.
+ * <p>An <em>elastic</em> log adapts the size of its segments to its write rate ({@link
+ * SegmentSizes}).
+ *
+ * <p>The <em>filler</em> is the background work of this class: it writes the zeros, and frees the
+ * purged files ({@link PurgedSegments}). It runs on the log's filler thread, if there is one.
+ * Otherwise a <em>driver</em>, which is an outside caller, runs it through {@link #step}, and the
+ * log writer finishes it in {@link #take}. Only one thread at a time does this work. Any thread may
+ * call the other methods.
  */
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -45,13 +50,13 @@ final class SegmentAllocator implements AutoCloseable {
     private static final int OVERSIZE_FACTOR_MAX = 4;
 
     /** A segment takes at most the log's size limit divided by this number. */
-    static final int LIMIT_PARTS = 8;
+    static final int LIMIT_DIVISOR = 8;
 
     /** The next segment, locked and still under its temporary name. */
-    record Prepared(Path path, SegmentFile file, long bytes) {}
+    record PreparedSegment(Path path, SegmentFile file, long bytes) {}
 
     /** A small task for the filler, such as writing one piece of zeros or running a purge. */
-    interface Chore {
+    interface Task {
         void run() throws IOException;
     }
 
@@ -64,26 +69,26 @@ final class SegmentAllocator implements AutoCloseable {
     private final FillPace pace;
     private final PurgedSegments purged;
 
-    /** Held during each piece of work if there is no filler thread. Taken before the lock. */
-    private final ReentrantLock working = new ReentrantLock();
+    /** Held during each piece of work if there is no filler thread. Taken before {@link #lock}. */
+    private final ReentrantLock workLock = new ReentrantLock();
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    private final Deque<Chore> chores = new ArrayDeque<>();
+    private final Deque<Task> tasks = new ArrayDeque<>();
 
     /** The next segment while it is being zeroed; otherwise null. */
     private volatile @Nullable SegmentDraft draft;
 
     /** The next segment once it is finished, until the log takes it; otherwise null. */
-    private @Nullable Prepared ready;
+    private @Nullable PreparedSegment readySegment;
 
     private @Nullable Throwable failure;
 
     /** Whether the log takes the next segment even if it is not fully zeroed. */
-    private boolean isHurried;
+    private boolean acceptsPartlyZeroed;
 
     /** Whether the log is blocked until the next segment is ready. */
-    private boolean isAwaited;
+    private boolean isLogWaiting;
 
     private boolean isOutOfSpace;
     private boolean isClosed;
@@ -93,32 +98,29 @@ final class SegmentAllocator implements AutoCloseable {
 
     /**
      * The largest size for the next segment. It is only limited during {@link #takeSmaller}.
-     * Guarded by {@link #working}.
+     * Guarded by {@link #workLock}.
      */
     private long nextBytesMax = Long.MAX_VALUE;
 
-    private long shrunkNanos;
-    private long outOfSpaceNanos;
+    private long lastShrinkNanos;
+    private long outOfSpaceSinceNanos;
 
     /**
      * Whether the device itself has produced the zeros of the last piece, so that they did not have
      * to be written.
      */
-    private boolean doesDeviceZero;
+    private boolean wasZeroedByDevice;
 
     private @Nullable Thread thread;
 
-    /**
-     * Wakes the <em>driver</em>, which is the outside caller that runs {@link #step}; null if there
-     * is none.
-     */
+    /** Wakes the driver; null if there is none. */
     private volatile @Nullable Runnable driverWakeUp;
 
     /** Gives the size limit for all files of an elastic log, in bytes. */
-    private volatile LongSupplier limit = () -> Long.MAX_VALUE;
+    private volatile LongSupplier sizeLimit = () -> Long.MAX_VALUE;
 
-    private volatile LongConsumer onBegin = _ -> {};
-    private volatile LongConsumer onEnd = _ -> {};
+    private volatile LongConsumer onWorkBegin = _ -> {};
+    private volatile LongConsumer onWorkEnd = _ -> {};
 
     SegmentAllocator(
             Disk disk,
@@ -132,9 +134,9 @@ final class SegmentAllocator implements AutoCloseable {
         this.options = options;
         this.writePathChoice = writePathChoice;
         this.sizes = new SegmentSizes(options, clock.monotonicNanos());
-        this.pace = new FillPace(sizes.current(), options.isElastic());
+        this.pace = new FillPace(sizes.currentBytes(), options.isElastic());
         this.purged = new PurgedSegments(options.segmentBytes());
-        this.shrunkNanos = clock.monotonicNanos();
+        this.lastShrinkNanos = clock.monotonicNanos();
     }
 
     /**
@@ -145,7 +147,7 @@ final class SegmentAllocator implements AutoCloseable {
      */
     void start(long logPosition, long fileBytes) {
         sizes.recordOpened(fileBytes, logPosition);
-        pace.resize(sizes.current(), sizes.current());
+        pace.setSegmentSizes(sizes.currentBytes(), sizes.currentBytes());
         pace.begin(logPosition);
         if (options.backgroundFiller()) {
             thread = Thread.ofPlatform().name("wal-filler").daemon().start(this::run);
@@ -156,7 +158,7 @@ final class SegmentAllocator implements AutoCloseable {
      * Declares that an outside caller runs {@link #step}. {@code wakeUp} tells it that there is
      * work.
      */
-    void driveWith(Runnable wakeUp) {
+    void setDriver(Runnable wakeUp) {
         if (options.backgroundFiller()) {
             throw new IllegalStateException("the log has a filler thread");
         }
@@ -164,7 +166,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /** Whether the work runs in the background: on the filler thread, or by a driver. */
-    private boolean hasFiller() {
+    private boolean worksInBackground() {
         return options.backgroundFiller() || driverWakeUp != null;
     }
 
@@ -176,20 +178,20 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    void limitTo(LongSupplier bytes) {
-        limit = bytes;
+    void setSizeLimit(LongSupplier bytes) {
+        sizeLimit = bytes;
     }
 
     /**
      * The level for messages about new and purged segments. It is low for elastic logs: their small
      * segments come and go many times a second, and a process may have a thousand such logs.
      */
-    System.Logger.Level routineLevel() {
+    System.Logger.Level segmentLogLevel() {
         return options.isElastic() ? System.Logger.Level.DEBUG : System.Logger.Level.INFO;
     }
 
     long limitBytes() {
-        return limit.getAsLong();
+        return sizeLimit.getAsLong();
     }
 
     SegmentSizes sizes() {
@@ -200,14 +202,14 @@ final class SegmentAllocator implements AutoCloseable {
      * Sets the listeners that get the time at which each piece of the filler's work begins and
      * ends.
      */
-    void observe(LongConsumer begin, LongConsumer end) {
-        onEnd = end;
-        onBegin = begin;
+    void setWorkListeners(LongConsumer begin, LongConsumer end) {
+        onWorkEnd = end;
+        onWorkBegin = begin;
     }
 
     private void run() {
         try {
-            for (Chore work = awaitWork(); work != null; work = awaitWork()) {
+            for (Task work = awaitWork(); work != null; work = awaitWork()) {
                 runObserved(work);
             }
         } catch (IOException | RuntimeException | Error e) {
@@ -215,10 +217,10 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private void runObserved(Chore work) throws IOException {
-        onBegin.accept(clock.monotonicNanos());
+    private void runObserved(Task work) throws IOException {
+        onWorkBegin.accept(clock.monotonicNanos());
         work.run();
-        onEnd.accept(clock.monotonicNanos());
+        onWorkEnd.accept(clock.monotonicNanos());
     }
 
     private void fail(Throwable cause) {
@@ -234,11 +236,11 @@ final class SegmentAllocator implements AutoCloseable {
     /**
      * Waits until the filler thread has work, and returns it. Returns null when the log is closed.
      */
-    private @Nullable Chore awaitWork() {
+    private @Nullable Task awaitWork() {
         lock.lock();
         try {
             while (!isClosed) {
-                Chore work = dueWork();
+                Task work = dueWork();
                 if (work != null) {
                     return work;
                 }
@@ -249,7 +251,7 @@ final class SegmentAllocator implements AutoCloseable {
                     }
                 } else if (!purged.isEmpty()) {
                     var _ = changed.awaitNanos(PurgedSegments.PAUSE_NANOS);
-                } else if (ready == null) {
+                } else if (readySegment == null) {
                     var _ = changed.awaitNanos(FillPace.IDLE_NANOS);
                 } else {
                     changed.await();
@@ -267,39 +269,39 @@ final class SegmentAllocator implements AutoCloseable {
      * Returns the filler's next piece of work, or null if none is due. Queued tasks come first,
      * unless the log is waiting for the next segment. Needs the lock.
      */
-    private @Nullable Chore dueWork() {
-        boolean isNextWanted = ready == null && !isOutOfSpace;
-        if (isNextWanted && isAwaited) {
-            boolean hurried = isHurried;
-            return () -> prepare(hurried, FillPace.LARGE_PIECE_BYTES);
+    private @Nullable Task dueWork() {
+        boolean isNextWanted = readySegment == null && !isOutOfSpace;
+        if (isNextWanted && isLogWaiting) {
+            boolean finishesNow = acceptsPartlyZeroed;
+            return () -> advanceDraft(finishesNow, FillPace.LARGE_PIECE_BYTES);
         }
-        if (!chores.isEmpty()) {
-            return chores.poll();
+        if (!tasks.isEmpty()) {
+            return tasks.poll();
         }
         long now = clock.monotonicNanos();
-        if (!purged.isEmpty() && now - shrunkNanos >= PurgedSegments.PAUSE_NANOS) {
+        if (!purged.isEmpty() && now - lastShrinkNanos >= PurgedSegments.PAUSE_NANOS) {
             return this::shrinkPurged;
         }
-        return isNextWanted ? duePiece(now) : null;
+        return isNextWanted ? dueZeroingWork(now) : null;
     }
 
-    private @Nullable Chore duePiece(long now) {
+    private @Nullable Task dueZeroingWork(long now) {
         SegmentDraft current = draft;
         long zeroedTo = current == null ? 0 : current.zeroedTo();
-        if (pace.givesUp(zeroedTo)) {
-            return () -> prepare(/* hurried= */ true, FillPace.LARGE_PIECE_BYTES);
+        if (pace.shouldStopZeroing(zeroedTo)) {
+            return () -> advanceDraft(/* finishesNow= */ true, FillPace.LARGE_PIECE_BYTES);
         }
         int pieceBytes = pace.takePiece(zeroedTo, now);
-        return pieceBytes > 0 ? () -> prepare(/* hurried= */ false, pieceBytes) : null;
+        return pieceBytes > 0 ? () -> advanceDraft(/* finishesNow= */ false, pieceBytes) : null;
     }
 
     /** Does one piece of the filler's work. Returns false if none is due. */
     boolean step() throws IOException {
-        if (!working.tryLock()) {
+        if (!workLock.tryLock()) {
             return false; // The log writer is in take(), and wakes the driver when it is done.
         }
         try {
-            Chore work = nextStep();
+            Task work = nextStep();
             if (work != null) {
                 runObserved(work);
             }
@@ -308,14 +310,15 @@ final class SegmentAllocator implements AutoCloseable {
             fail(e);
             throw e;
         } finally {
-            working.unlock();
+            workLock.unlock();
         }
     }
 
-    private @Nullable Chore nextStep() {
+    private @Nullable Task nextStep() {
         lock.lock();
         try {
-            isOutOfSpace &= clock.monotonicNanos() - outOfSpaceNanos < FULL_DISK_RETRY_NANOS;
+            // After the retry interval, assume that there is space again.
+            isOutOfSpace &= clock.monotonicNanos() - outOfSpaceSinceNanos < FULL_DISK_RETRY_NANOS;
             return isClosed || failure != null ? null : dueWork();
         } finally {
             lock.unlock();
@@ -332,7 +335,9 @@ final class SegmentAllocator implements AutoCloseable {
             if (isOutOfSpace) {
                 return FULL_DISK_RETRY_NANOS;
             }
-            return ready == null && !options.isElastic() ? FillPace.IDLE_NANOS : Long.MAX_VALUE;
+            return readySegment == null && !options.isElastic()
+                    ? FillPace.IDLE_NANOS
+                    : Long.MAX_VALUE;
         } finally {
             lock.unlock();
         }
@@ -342,7 +347,7 @@ final class SegmentAllocator implements AutoCloseable {
      * Wakes the filler if a piece of zeros is due. Call this after each commit, with the offset at
      * which it has ended.
      */
-    void committed(long logPosition) {
+    void onCommit(long logPosition) {
         if (pace.advanceTo(logPosition)) {
             lock.lock();
             try {
@@ -356,27 +361,30 @@ final class SegmentAllocator implements AutoCloseable {
 
     private void shrinkPurged() {
         purged.shrink();
-        shrunkNanos = clock.monotonicNanos();
+        lastShrinkNanos = clock.monotonicNanos();
     }
 
     /**
      * Zeroes one more piece of the next segment, and makes the segment ready once it is complete.
      *
-     * @param hurried whether to finish the segment now, and leave the rest of it only reserved
+     * @param finishesNow whether to finish the segment now, and leave the rest of it only reserved
      */
-    private void prepare(boolean hurried, int pieceBytes) throws IOException {
+    private void advanceDraft(boolean finishesNow, int pieceBytes) throws IOException {
         try {
             if (draft == null) {
-                draft = openDraft(nextBytes());
+                draft = openDraft(chooseNextSegmentBytes());
             }
             SegmentDraft current = draft;
-            // The first piece is zeroed even in a hurry, because the next commits go there.
-            if (!options.zeroAhead() || (hurried && hasFiller() && current.zeroedTo() > 0)) {
+            // Skip the remaining zeros if the options want none, or if the segment must be finished
+            // now. In the second case, still zero the first piece, because the next commits go
+            // there.
+            if (!options.zeroAhead()
+                    || (finishesNow && worksInBackground() && current.zeroedTo() > 0)) {
                 if (options.zeroAhead()) {
                     options.observer().fellBackToReservedSpace();
                 }
             } else {
-                doesDeviceZero = current.zeroPiece(pieceBytes, doesDeviceZero);
+                wasZeroedByDevice = current.zeroPiece(pieceBytes, wasZeroedByDevice);
                 if (current.zeroedTo() < current.bytes()) {
                     return;
                 }
@@ -388,27 +396,27 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /** Chooses the size of the next segment. */
-    private long nextBytes() throws IOException {
+    private long chooseNextSegmentBytes() throws IOException {
         if (!options.isElastic()) {
             return options.segmentBytes();
         }
-        long bytes = sizes.next(pace.position(), freeBytes(), clock.monotonicNanos());
+        long bytes = sizes.nextSegmentBytes(pace.position(), freeBytes(), clock.monotonicNanos());
         long allowed =
                 Math.max(
                         options.smallestSegmentBytes(),
-                        Long.highestOneBit(limitBytes() / LIMIT_PARTS));
+                        Long.highestOneBit(limitBytes() / LIMIT_DIVISOR));
         return Math.min(Math.min(bytes, allowed), nextBytesMax);
     }
 
     private SegmentDraft openDraft(long bytes) throws IOException {
         lock.lock();
         try {
-            pace.resize(sizes.current(), bytes);
+            pace.setSegmentSizes(sizes.currentBytes(), bytes);
         } finally {
             lock.unlock();
         }
-        // Two names take turns, because the log may not have renamed the segment that it took last.
-        // Only finished segments count, so that a retry uses the same name.
+        // Alternate between two names, because the log may not have renamed the segment that it
+        // took last. Only finished segments count, so that a retry uses the same name.
         Path name = TemporaryFiles.emptySegment(directory, finishedSegments);
         SegmentFile file = SegmentFile.create(disk, name, writePathChoice.path(), options.sync());
         try {
@@ -420,14 +428,14 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private void makeReady(Prepared prepared) {
+    private void makeReady(PreparedSegment prepared) {
         lock.lock();
         try {
             draft = null;
-            ready = prepared;
+            readySegment = prepared;
             finishedSegments++;
             pace.end();
-            isHurried = false;
+            acceptsPartlyZeroed = false;
             isOutOfSpace = false;
             changed.signalAll();
         } finally {
@@ -440,7 +448,7 @@ final class SegmentAllocator implements AutoCloseable {
         if (reason.errno() != Errno.ENOSPC && reason.errno() != Errno.EDQUOT) {
             throw reason;
         }
-        Prepared abandoned = draft == null ? null : draft.asPrepared();
+        PreparedSegment abandoned = draft == null ? null : draft.asPrepared();
         draft = null;
         if (abandoned != null) {
             abandoned.file().close();
@@ -452,12 +460,12 @@ final class SegmentAllocator implements AutoCloseable {
         LOG.log(
                 System.Logger.Level.WARNING,
                 "failed to preallocate space when creating a new WAL: size={0}, error={1}",
-                Long.toString(abandoned == null ? sizes.current() : abandoned.bytes()),
+                Long.toString(abandoned == null ? sizes.currentBytes() : abandoned.bytes()),
                 reason.getMessage());
         lock.lock();
         try {
             isOutOfSpace = true;
-            outOfSpaceNanos = clock.monotonicNanos();
+            outOfSpaceSinceNanos = clock.monotonicNanos();
             pace.end();
         } finally {
             lock.unlock();
@@ -465,7 +473,7 @@ final class SegmentAllocator implements AutoCloseable {
         options.observer().ranOutOfSpace(); // before the thread waiting for the segment fails
         lock.lock();
         try {
-            if (isAwaited) {
+            if (isLogWaiting) {
                 failure = reason;
             }
             changed.signalAll();
@@ -474,38 +482,39 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    WritePathChoice writePath() {
+    WritePathChoice writePathChoice() {
         return writePathChoice;
     }
 
     /**
      * Returns the next segment as soon as possible. If the filler has not zeroed all of it yet, the
-     * rest is only reserved. Without a filler, this call zeroes the whole segment.
+     * rest is only reserved. Without a filler thread or a driver, this call zeroes the whole
+     * segment.
      */
-    Prepared take() throws IOException {
-        return take(/* hurry= */ true);
+    PreparedSegment take() throws IOException {
+        return take(/* allowsPartlyZeroed= */ true);
     }
 
     /** Returns the next segment once it is fully zeroed. */
-    Prepared takeComplete() throws IOException {
-        return take(/* hurry= */ false);
+    PreparedSegment takeFullyZeroed() throws IOException {
+        return take(/* allowsPartlyZeroed= */ false);
     }
 
     /**
-     * Returns a segment that is no larger than the last {@link #review} has found necessary. Call
-     * this only for an elastic log.
+     * Returns a segment that is no larger than the size that {@link #measureSuitableSize} has last
+     * found. Call this only for an elastic log.
      */
-    Prepared takeSmaller() throws IOException {
-        working.lock();
+    PreparedSegment takeSmaller() throws IOException {
+        workLock.lock();
         try {
-            nextBytesMax = sizes.reviewed();
+            nextBytesMax = sizes.suitableBytes();
             if (preparedBytes() > nextBytesMax) {
-                discard(closeUnused().orElseThrow());
+                discard(closeNextSegment().orElseThrow());
             }
-            return take(/* hurry= */ true);
+            return take(/* allowsPartlyZeroed= */ true);
         } finally {
             nextBytesMax = Long.MAX_VALUE;
-            working.unlock();
+            workLock.unlock();
             wakeDriver();
         }
     }
@@ -527,7 +536,9 @@ final class SegmentAllocator implements AutoCloseable {
         lock.lock();
         try {
             SegmentDraft unfinished = draft;
-            return ready != null ? ready.bytes() : unfinished == null ? 0 : unfinished.bytes();
+            return readySegment != null
+                    ? readySegment.bytes()
+                    : unfinished == null ? 0 : unfinished.bytes();
         } finally {
             lock.unlock();
         }
@@ -536,45 +547,49 @@ final class SegmentAllocator implements AutoCloseable {
     /**
      * Measures the log's write rate since the last call, to find the segment size that suits it.
      */
-    void review() {
+    void measureSuitableSize() {
         sizes.review(pace.position(), clock.monotonicNanos());
     }
 
-    /** Whether the current or the next segment is much larger than the last review asks for. */
+    /**
+     * Whether the current or the next segment is much larger than the size that {@link
+     * #measureSuitableSize} has last found.
+     */
     boolean isTooLarge() {
-        return Math.max(sizes.current(), preparedBytes()) > OVERSIZE_FACTOR_MAX * sizes.reviewed();
+        return Math.max(sizes.currentBytes(), preparedBytes())
+                > OVERSIZE_FACTOR_MAX * sizes.suitableBytes();
     }
 
-    private Prepared take(boolean hurry) throws IOException {
+    private PreparedSegment take(boolean allowsPartlyZeroed) throws IOException {
         if (options.backgroundFiller()) {
-            return awaitReady(hurry);
+            return awaitReady(allowsPartlyZeroed);
         }
-        working.lock();
+        workLock.lock();
         try {
             lock.lock();
             try {
-                isAwaited = true;
+                isLogWaiting = true;
             } finally {
                 lock.unlock();
             }
-            while (ready == null && failure == null) {
-                prepare(hurry && hasFiller(), FillPace.LARGE_PIECE_BYTES);
+            while (readySegment == null && failure == null) {
+                advanceDraft(allowsPartlyZeroed && worksInBackground(), FillPace.LARGE_PIECE_BYTES);
             }
-            return awaitReady(hurry);
+            return awaitReady(allowsPartlyZeroed);
         } finally {
-            working.unlock();
+            workLock.unlock();
             wakeDriver();
         }
     }
 
-    private Prepared awaitReady(boolean hurry) throws IOException {
+    private PreparedSegment awaitReady(boolean allowsPartlyZeroed) throws IOException {
         lock.lock();
         try {
-            isHurried = hurry && ready == null;
-            isAwaited = true;
+            acceptsPartlyZeroed = allowsPartlyZeroed && readySegment == null;
+            isLogWaiting = true;
             isOutOfSpace = false; // so that the filler tries again immediately
             changed.signalAll();
-            while (ready == null) {
+            while (readySegment == null) {
                 if (failure != null) {
                     throw new IOException("no space or file for the next segment", failure);
                 }
@@ -583,11 +598,11 @@ final class SegmentAllocator implements AutoCloseable {
                 }
                 changed.awaitUninterruptibly();
             }
-            isAwaited = false;
-            Prepared taken = ready;
-            ready = null;
+            isLogWaiting = false;
+            PreparedSegment taken = readySegment;
+            readySegment = null;
             sizes.recordNewSegment(taken.bytes(), pace.position(), clock.monotonicNanos());
-            pace.resize(taken.bytes(), taken.bytes());
+            pace.setSegmentSizes(taken.bytes(), taken.bytes());
             pace.begin(/* logPosition= */ 0);
             changed.signalAll();
             return taken;
@@ -596,15 +611,15 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Queues a task for the filler. If there is no filler, runs the task at once. */
-    void add(Chore chore) throws IOException {
-        if (!hasFiller()) {
-            chore.run();
+    /** Queues a task for the filler. Without a filler thread or a driver, runs the task at once. */
+    void submit(Task task) throws IOException {
+        if (!worksInBackground()) {
+            task.run();
             return;
         }
         lock.lock();
         try {
-            chores.add(chore);
+            tasks.add(task);
             changed.signalAll();
         } finally {
             lock.unlock();
@@ -613,8 +628,8 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /**
-     * Adapts the number of deleted files that may wait to be freed to the disk's free space. Call
-     * this before each purge, even if it finds nothing.
+     * Sets how many deleted files may wait to be freed, depending on the disk's free space. Call
+     * this before each purge, even if that finds nothing.
      */
     void beginPurge() throws IOException {
         purged.beginPurge(isOutOfSpace() ? 0 : freeBytes() / options.segmentBytes());
@@ -632,8 +647,8 @@ final class SegmentAllocator implements AutoCloseable {
     /** Frees the space of a deleted segment, see {@link PurgedSegments#add}. */
     void free(DiskFile file) {
         purged.add(file);
-        while (!hasFiller() && purged.shrink()) {
-            // Without a filler, nobody would free the space later.
+        while (!worksInBackground() && purged.shrink()) {
+            // Free all of it now, because no background work would do it later.
         }
         lock.lock();
         try {
@@ -665,30 +680,30 @@ final class SegmentAllocator implements AutoCloseable {
             lock.unlock();
         }
         joinThread();
-        working.lock();
+        workLock.lock();
         try {
             purged.close();
-            Optional<Path> unused = closeUnused();
+            Optional<Path> unused = closeNextSegment();
             if (unused.isPresent()) {
                 disk.unlink(unused.get());
             }
-            for (Chore chore : chores) {
-                chore.run();
+            for (Task task : tasks) {
+                task.run();
             }
         } finally {
-            working.unlock();
+            workLock.unlock();
         }
     }
 
     /** Gives up the next segment, finished or not. Returns its file, if there is one. */
-    private Optional<Path> closeUnused() throws IOException {
+    private Optional<Path> closeNextSegment() throws IOException {
         SegmentDraft unfinished = draft;
-        Prepared unused;
+        PreparedSegment unused;
         lock.lock();
         try {
-            unused = unfinished == null ? ready : unfinished.asPrepared();
+            unused = unfinished == null ? readySegment : unfinished.asPrepared();
             draft = null;
-            ready = null;
+            readySegment = null;
         } finally {
             lock.unlock();
         }

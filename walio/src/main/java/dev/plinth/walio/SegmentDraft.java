@@ -53,8 +53,8 @@ final class SegmentDraft {
     }
 
     /** Returns the file as it is now, even if it is unfinished and not durable. */
-    SegmentAllocator.Prepared asPrepared() {
-        return new SegmentAllocator.Prepared(path, file, bytes);
+    SegmentAllocator.PreparedSegment asPrepared() {
+        return new SegmentAllocator.PreparedSegment(path, file, bytes);
     }
 
     long bytes() {
@@ -66,19 +66,19 @@ final class SegmentDraft {
     }
 
     /**
-     * Zeroes the next piece. If possible, the device produces the zeros itself, and otherwise
-     * {@code pieceBytes} of them are written.
+     * Zeroes the next piece. If possible, the device zeroes it without a transfer of data.
+     * Otherwise, this writes {@code pieceBytes} of zeros.
      *
-     * @param didDeviceZero what the previous call for this log returned. If false, the device is
-     *     not asked again before the next file
+     * @param wasZeroedByDevice the result of the previous call. If false, the device is asked again
+     *     only at the start of the next file
      * @return whether the device has made the zeros itself
      */
-    boolean zeroPiece(int pieceBytes, boolean didDeviceZero) throws IOException {
+    boolean zeroPiece(int pieceBytes, boolean wasZeroedByDevice) throws IOException {
         DiskFile writer = file.writer();
         long length = Math.min(DEVICE_PIECE_BYTES, bytes - zeroedTo);
-        boolean isByDevice =
-                (didDeviceZero || zeroedTo == 0) && writer.writeZeroes(zeroedTo, length);
-        if (!isByDevice) {
+        boolean isZeroedByDevice =
+                (wasZeroedByDevice || zeroedTo == 0) && writer.writeZeroes(zeroedTo, length);
+        if (!isZeroedByDevice) {
             length = Math.min(pieceBytes, bytes - zeroedTo);
             writer.pwrite(ZEROS.asSlice(0, length), zeroedTo);
             if (!file.writePath().isDirect()) {
@@ -89,11 +89,11 @@ final class SegmentDraft {
             }
         }
         zeroedTo += length;
-        return isByDevice;
+        return isZeroedByDevice;
     }
 
-    /** Makes the segment durable. Where it has no zeros yet, it is only reserved. */
-    SegmentAllocator.Prepared finish() throws IOException {
+    /** Makes the segment durable. Any part that is not zeroed yet remains reserved space. */
+    SegmentAllocator.PreparedSegment finish() throws IOException {
         file.writer().fsync();
         return asPrepared();
     }

@@ -11,12 +11,12 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 
 /**
- * A locked segment of the write-ahead log, which writes and syncs blocks with the system calls of
- * its {@link WritePath}. Only one thread at a time may use it.
+ * A locked segment of the write-ahead log. Its {@link WritePath} is the choice of system calls with
+ * which it writes and syncs blocks. Only one thread at a time may use it.
  *
  * <p>The lock belongs to the descriptor that took it, and we hold it without a gap until {@link
  * #close}. A segment that was first opened for reading therefore keeps that descriptor open for its
- * lock, and writes through a second, direct one.
+ * lock. If it needs O_DIRECT, it writes through a second descriptor.
  */
 final class SegmentFile implements AutoCloseable {
     private final DiskFile lockHolder;
@@ -28,7 +28,7 @@ final class SegmentFile implements AutoCloseable {
      * Whether a write with RWF_DSYNC has succeeded. From then on, every error is a real failure,
      * and is never taken to mean that the call is unsupported.
      */
-    private boolean isDsyncProven;
+    private boolean hasDsyncSucceeded;
 
     private SegmentFile(DiskFile lockHolder, DiskFile writer, WritePath writePath, boolean sync) {
         this.lockHolder = lockHolder;
@@ -42,7 +42,7 @@ final class SegmentFile implements AutoCloseable {
             throws IOException {
         DiskFile opened = open(disk, file, writePath.isDirect());
         try {
-            requireLock(opened);
+            lockOrThrow(opened);
             return new SegmentFile(opened, opened, writePath, sync);
         } catch (IOException | RuntimeException e) {
             opened.close();
@@ -82,7 +82,7 @@ final class SegmentFile implements AutoCloseable {
      *
      * @throws WalException with kind LOCKED if it is locked already
      */
-    static void requireLock(DiskFile file) throws IOException {
+    static void lockOrThrow(DiskFile file) throws IOException {
         if (!file.tryLock(LockKind.OFD_EXCLUSIVE)) {
             throw WalException.in(
                     WalException.Kind.LOCKED,
@@ -101,10 +101,10 @@ final class SegmentFile implements AutoCloseable {
         if (sync && writePath.isDsync()) {
             try {
                 writer.pwriteDsync(memory, 0, length, position);
-                isDsyncProven = true;
+                hasDsyncSucceeded = true;
                 return;
             } catch (PosixException e) {
-                if (isDsyncProven || !meansNoSuchCall(e.errno())) {
+                if (hasDsyncSucceeded || !meansUnsupported(e.errno())) {
                     throw e;
                 }
                 // The kernel or the file system lacks this call, so from now on we sync separately.
@@ -117,7 +117,7 @@ final class SegmentFile implements AutoCloseable {
         }
     }
 
-    private static boolean meansNoSuchCall(Errno errno) {
+    private static boolean meansUnsupported(Errno errno) {
         return errno == Errno.EOPNOTSUPP || errno == Errno.EINVAL || errno == Errno.ENOSYS;
     }
 

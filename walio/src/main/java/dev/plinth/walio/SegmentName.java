@@ -10,9 +10,8 @@ import java.util.regex.Pattern;
  * %016x>.wal}.
  *
  * @param sequence number of the segment, increasing by one; unsigned
- * @param firstIndex index of the first entry that the segment can contain, one above the last one
- *     saved before it. Unsigned. It may be lower than the previous segment's if a leader overwrote
- *     entries
+ * @param firstIndex the index after the last entry that was saved before this segment began;
+ *     unsigned. It may be lower than the previous segment's if a leader overwrote entries
  */
 public record SegmentName(long sequence, long firstIndex) {
     private static final String SUFFIX = ".wal";

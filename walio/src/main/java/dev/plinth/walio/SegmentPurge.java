@@ -30,11 +30,11 @@ final class SegmentPurge {
     private final SegmentAllocator allocator;
     private final HeldSegments held;
 
-    /** About how much was released since the limit last caused a purge. */
+    /** About how many bytes were released since the last purge for the size limit was queued. */
     private final AtomicLong releasedBytes = new AtomicLong();
 
-    /** Whether the limit has caused a purge that nobody has begun. */
-    private final AtomicBoolean isDue = new AtomicBoolean();
+    /** Whether a purge for the size limit is queued, and has not begun. */
+    private final AtomicBoolean isLimitPurgeDue = new AtomicBoolean();
 
     private volatile boolean isStopped;
 
@@ -57,30 +57,30 @@ final class SegmentPurge {
      */
     void releaseTo(long index) throws IOException {
         List<SegmentFile> released = held.releaseTo(index);
-        HeldSegments.unlock(released);
-        if (releasedBytes.addAndGet(released.size() * allocator.sizes().current())
-                >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
+        HeldSegments.closeFiles(released);
+        if (releasedBytes.addAndGet(released.size() * allocator.sizes().currentBytes())
+                >= allocator.limitBytes() / SegmentAllocator.LIMIT_DIVISOR) {
             releasedBytes.set(0);
-            isDue.set(true);
-            allocator.add(this::purgeToLimit);
+            isLimitPurgeDue.set(true);
+            allocator.submit(this::purgeToLimit);
         }
     }
 
     /**
-     * Ends the purges that the limit causes. Closing the log runs the filler's remaining tasks, and
-     * must succeed on a disk that refuses changes.
+     * Turns off the purges for the size limit. Closing the log would otherwise run a queued one,
+     * but closing must also succeed on a disk that refuses changes.
      */
-    void stop() {
+    void stopLimitPurges() {
         isStopped = true;
     }
 
     /**
-     * Runs the purge that the limit has caused, if it is still due. It deletes unlocked segments
-     * until the log takes at most half of the limit. The log writer calls this before it takes a
-     * new segment, so that a late filler does not let the log grow beyond its limit.
+     * Runs the purge for the size limit, if one is due. It deletes unlocked segments until the log
+     * takes at most half of the limit. The log writer also calls this before it takes a new
+     * segment, so that the log stays within its limit even if the queued purge is late.
      */
     void purgeToLimit() throws IOException {
-        if (!isDue.getAndSet(false) || isStopped) {
+        if (!isLimitPurgeDue.getAndSet(false) || isStopped) {
             return;
         }
         try {
@@ -95,11 +95,12 @@ final class SegmentPurge {
 
     /**
      * Deletes the oldest unlocked segments until {@code segmentsMax} are left, and returns the
-     * deleted files. If the write rate of an elastic log needs only smaller segments, the log also
-     * keeps at most the bytes of {@code 2 * segmentsMax} such segments.
+     * deleted files. An elastic log, whose segment size follows its write rate, may keep fewer. If
+     * a smaller segment size suits its rate, it keeps at most {@code 2 * segmentsMax} times that
+     * size in bytes.
      */
     List<Path> run(int segmentsMax) throws IOException {
-        long suitableSegmentBytes = allocator.sizes().reviewed();
+        long suitableSegmentBytes = allocator.sizes().suitableBytes();
         long bytesMax =
                 suitableSegmentBytes < options.segmentBytes()
                         ? 2L * segmentsMax * suitableSegmentBytes
@@ -121,7 +122,7 @@ final class SegmentPurge {
         }
         allocator.beginPurge();
         List<SegmentName> names = directory.segments(); // oldest first
-        int excess = Math.max(names.size() - segmentsMax, excessOf(names, bytesMax));
+        int excess = Math.max(names.size() - segmentsMax, countExcessSegments(names, bytesMax));
         for (int i = 0; i < excess; i++) {
             Path path = directory.resolve(names.get(i));
             if (!removeUnlessLocked(path)) {
@@ -132,7 +133,7 @@ final class SegmentPurge {
                 }
                 break;
             }
-            LOG.log(allocator.routineLevel(), "purged: path={0}", path);
+            LOG.log(allocator.segmentLogLevel(), "purged: path={0}", path);
             removed.add(path);
         }
         return removed;
@@ -142,7 +143,7 @@ final class SegmentPurge {
      * How many of the oldest segments must go so that the rest fits into {@code bytesMax}. The
      * newest always stays.
      */
-    private int excessOf(List<SegmentName> names, long bytesMax) throws IOException {
+    private int countExcessSegments(List<SegmentName> names, long bytesMax) throws IOException {
         long bytes = 0;
         for (int i = names.size() - 1; i >= 0 && bytesMax < Long.MAX_VALUE; i--) {
             bytes += disk.status(directory.resolve(names.get(i))).sizeBytes();

@@ -19,7 +19,7 @@ final class SegmentRotation {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
 
     /**
-     * The most unused space that is cut off the end of a finished segment. Freeing more at once
+     * A finished segment is truncated only if that frees at most this much. Freeing more at once
      * would delay the commits of all logs on the disk.
      */
     private static final long TRIMMED_BYTES_MAX = 1 << 20;
@@ -30,13 +30,13 @@ final class SegmentRotation {
     private final WalObserver observer;
     private final byte[] metadata;
     private final SegmentAllocator allocator;
-    private final HeldSegments held;
+    private final HeldSegments heldSegments;
     private final TailWriter tail;
 
     private SegmentName tailName;
 
     /** The temporary path of a new log's first segment; null once that has its final name. */
-    private @Nullable Path unnamed;
+    private @Nullable Path firstTemporaryPath;
 
     private byte[] lastState = new byte[64];
     private int lastStateLength;
@@ -48,7 +48,7 @@ final class SegmentRotation {
             WalObserver observer,
             byte[] metadata,
             SegmentAllocator allocator,
-            HeldSegments held,
+            HeldSegments heldSegments,
             TailWriter tail) {
         this.disk = disk;
         this.clock = clock;
@@ -56,9 +56,9 @@ final class SegmentRotation {
         this.observer = observer;
         this.metadata = metadata;
         this.allocator = allocator;
-        this.held = held;
+        this.heldSegments = heldSegments;
         this.tail = tail;
-        this.tailName = held.lastName();
+        this.tailName = heldSegments.lastName();
     }
 
     /** Keeps a copy of the newest hard state for the next head. */
@@ -88,26 +88,26 @@ final class SegmentRotation {
     }
 
     /** Notes that the first segment of a new log still has a temporary name. */
-    void beginUnnamed(Path temporary) {
-        unnamed = temporary;
+    void setTemporaryPath(Path temporary) {
+        firstTemporaryPath = temporary;
     }
 
     /**
      * Whether the first segment has its final name. Only then does the log exist for other programs
      * and for the next start.
      */
-    boolean isNamed() {
-        return unnamed == null;
+    boolean hasFinalName() {
+        return firstTemporaryPath == null;
     }
 
     /** Gives the first segment its final name, unless it already has it. */
-    void nameFirst() throws IOException {
-        Path temporary = unnamed;
+    void renameFirstSegment() throws IOException {
+        Path temporary = firstTemporaryPath;
         if (temporary == null) {
             return;
         }
         disk.rename(temporary, directory.resolve(tailName));
-        unnamed = null;
+        firstTemporaryPath = null;
         syncDirectory(directory.path());
         Path parent = directory.path().toAbsolutePath().getParent();
         if (parent != null) {
@@ -116,9 +116,9 @@ final class SegmentRotation {
     }
 
     /** Deletes the first segment, unless it has its final name. */
-    void removeUnnamed() throws IOException {
-        if (unnamed != null) {
-            disk.unlink(unnamed);
+    void removeIfTemporary() throws IOException {
+        if (firstTemporaryPath != null) {
+            disk.unlink(firstTemporaryPath);
         }
     }
 
@@ -130,28 +130,30 @@ final class SegmentRotation {
     /**
      * Starts a new segment. The old one must be fully durable.
      *
-     * @param isEarly whether an elastic log leaves its segment before it is full, to continue in a
-     *     smaller one
+     * @param isShrinking whether the log leaves its segment before it is full, to continue in a
+     *     smaller one. Only an elastic log, whose segment size follows the load, does that
      * @param firstIndex the index in the new segment's name
      * @param mark a snapshot mark to repeat in the new segment's head, or null
      */
-    void rotate(boolean isEarly, long firstIndex, @Nullable SnapshotMark mark) throws IOException {
+    void rotate(boolean isShrinking, long firstIndex, @Nullable SnapshotMark mark)
+            throws IOException {
         trimOldSegment();
-        SegmentAllocator.Prepared next = isEarly ? allocator.takeSmaller() : allocator.take();
+        SegmentAllocator.PreparedSegment next =
+                isShrinking ? allocator.takeSmaller() : allocator.take();
         SegmentName name = new SegmentName(tailName.sequence() + 1, firstIndex);
         tail.switchTo(next.file());
         tailName = name;
         Path temporary = hideFromEtcd(next.path());
         putHead(mark);
         tail.commit();
-        allocator.committed(tail.position());
+        allocator.onCommit(tail.position());
         Path path = directory.resolve(name);
         disk.rename(temporary, path);
         syncDirectory(directory.path());
-        held.add(name, next.file());
+        heldSegments.add(name, next.file());
         observer.cut(path);
-        allocator.add(() ->
-                LOG.log(allocator.routineLevel(), "created a new WAL segment: path={0}", path));
+        allocator.submit(() ->
+                LOG.log(allocator.segmentLogLevel(), "created a new WAL segment: path={0}", path));
     }
 
     /**
@@ -159,7 +161,7 @@ final class SegmentRotation {
      * Readers also accept zeros after the last record.
      */
     private void trimOldSegment() throws IOException {
-        if (allocator.sizes().current() - tail.position() <= TRIMMED_BYTES_MAX) {
+        if (allocator.sizes().currentBytes() - tail.position() <= TRIMMED_BYTES_MAX) {
             tail.file().writer().ftruncate(tail.position());
         }
     }
@@ -170,7 +172,7 @@ final class SegmentRotation {
      * emptying it, see {@link TemporaryFiles}.
      */
     private Path hideFromEtcd(Path empty) throws IOException {
-        Path hidden = TemporaryFiles.forHead(empty);
+        Path hidden = TemporaryFiles.pathWhileWritingHead(empty);
         disk.rename(empty, hidden);
         syncDirectory(directory.path());
         return hidden;

@@ -5,15 +5,15 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Chooses the segment sizes of an {@linkplain WalOptions#isElastic elastic} write-ahead log from
- * its write rate, or <em>pace</em>, so that each segment lasts for about half a minute. A log that
- * is not elastic always gets its one configured size.
+ * its write rate, so that each segment lasts for about half a minute. A log that is not elastic
+ * always gets its one configured size.
  *
- * <p>{@link #next} sizes each new segment. A periodic {@link #review} notices when the load has
- * dropped, which a log that no longer fills its segment would never find out otherwise. Any thread
- * may use this class.
+ * <p>{@link #nextSegmentBytes} sizes each new segment. After the load has dropped, the next segment
+ * may be a long time away, so a periodic {@link #review} measures the rate too. Any thread may use
+ * this class.
  */
 final class SegmentSizes {
-    private static final long SEGMENT_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long TARGET_LIFETIME_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /** The least time between two reviews. A shorter time says too little about the load. */
     static final long REVIEW_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
@@ -30,98 +30,108 @@ final class SegmentSizes {
      */
     private static final int FREE_SPACE_DIVISOR = 16;
 
-    private final long smallest;
-    private final long largest;
+    private final long smallestBytes;
+    private final long largestBytes;
 
-    private volatile long current;
+    private volatile long currentBytes;
     // At which offset, and when, the log began to write to the current segment.
-    private long begunPosition;
-    private long begunNanos;
+    private long startPosition;
+    private long startNanos;
 
     // How much the log wrote to the previous segment, and when it began to.
-    private long previousBytes;
-    private long previousBegunNanos;
+    private long previousWrittenBytes;
+    private long previousStartNanos;
 
     /** The bytes that the log has written to earlier segments since the last review. */
     private long unreviewedBytes;
 
     /** The offset in the current segment from which the next review counts. */
-    private long countedPosition;
+    private long reviewStartPosition;
 
-    private long reviewedNanos;
-    private volatile long reviewed;
+    private long lastReviewNanos;
+    private volatile long suitableBytes;
 
     SegmentSizes(WalOptions options, long nowNanos) {
-        smallest = options.smallestSegmentBytes();
-        largest = options.segmentBytes();
-        current = smallest;
-        reviewed = largest;
-        previousBegunNanos = nowNanos;
-        begunNanos = nowNanos;
-        reviewedNanos = nowNanos;
+        smallestBytes = options.smallestSegmentBytes();
+        largestBytes = options.segmentBytes();
+        currentBytes = smallestBytes;
+        suitableBytes = largestBytes;
+        previousStartNanos = nowNanos;
+        startNanos = nowNanos;
+        lastReviewNanos = nowNanos;
     }
 
     /** Notes that the log was opened in an existing segment of this size, at this offset. */
     synchronized void recordOpened(long fileBytes, long position) {
-        current = Math.clamp(fileBytes - fileBytes % FrameBuffer.BLOCK, smallest, largest);
-        begunPosition = position;
-        countedPosition = position;
+        currentBytes =
+                Math.clamp(fileBytes - fileBytes % FrameBuffer.BLOCK, smallestBytes, largestBytes);
+        startPosition = position;
+        reviewStartPosition = position;
     }
 
     /**
-     * Notes that the log has left its segment at {@code leftPosition}, for a new one of {@code
+     * Notes that the log has left its segment at {@code oldEndPosition}, for a new one of {@code
      * bytes}.
      */
-    synchronized void recordNewSegment(long bytes, long leftPosition, long nowNanos) {
-        unreviewedBytes += leftPosition - countedPosition;
-        countedPosition = 0;
-        previousBytes = leftPosition - begunPosition;
-        previousBegunNanos = begunNanos;
-        begunPosition = 0;
-        begunNanos = nowNanos;
-        current = bytes;
+    synchronized void recordNewSegment(long bytes, long oldEndPosition, long nowNanos) {
+        unreviewedBytes += oldEndPosition - reviewStartPosition;
+        reviewStartPosition = 0;
+        previousWrittenBytes = oldEndPosition - startPosition;
+        previousStartNanos = startNanos;
+        startPosition = 0;
+        startNanos = nowNanos;
+        currentBytes = bytes;
     }
 
     /** The size of the segment that the log writes to. */
-    long current() {
-        return current;
+    long currentBytes() {
+        return currentBytes;
     }
 
     /**
      * The size for the next segment, from the write rate in the current segment and the previous
      * one. The current one alone may have just begun with one large write.
      */
-    synchronized long next(long position, long freeBytes, long nowNanos) {
-        long bytesMax = Math.min(GROWTH_MAX * current, freeBytes / FREE_SPACE_DIVISOR);
-        return forPace(
-                previousBytes + position - begunPosition, nowNanos - previousBegunNanos, bytesMax);
+    synchronized long nextSegmentBytes(long position, long freeBytes, long nowNanos) {
+        long bytesMax = Math.min(GROWTH_MAX * currentBytes, freeBytes / FREE_SPACE_DIVISOR);
+        return sizeForRate(
+                previousWrittenBytes + position - startPosition,
+                nowNanos - previousStartNanos,
+                bytesMax);
     }
 
-    /** Measures the pace since the last review. */
+    /** Measures the write rate since the last review, and updates {@link #suitableBytes()}. */
     synchronized void review(long position, long nowNanos) {
-        long nanos = nowNanos - reviewedNanos;
+        long nanos = nowNanos - lastReviewNanos;
         if (nanos >= REVIEW_NANOS_MIN) {
-            reviewed = forPace(unreviewedBytes + position - countedPosition, nanos, largest);
+            suitableBytes =
+                    sizeForRate(
+                            unreviewedBytes + position - reviewStartPosition, nanos, largestBytes);
             unreviewedBytes = 0;
-            countedPosition = position;
-            reviewedNanos = nowNanos;
+            reviewStartPosition = position;
+            lastReviewNanos = nowNanos;
         }
     }
 
-    /** The size that suits the pace of the last review; the largest one before the first. */
-    long reviewed() {
-        return reviewed;
+    /**
+     * The segment size that suits the write rate at the last review; the largest size before the
+     * first review.
+     */
+    long suitableBytes() {
+        return suitableBytes;
     }
 
     /**
      * The segment size for a log that has written {@code bytes} in {@code nanos}. It is found by
      * doubling the smallest size, and does not grow beyond {@code bytesMax}.
      */
-    private long forPace(long bytes, long nanos, long bytesMax) {
-        double wanted = (double) bytes * SEGMENT_NANOS / Math.max(1, nanos);
-        long size = smallest;
-        while (size < wanted && size < largest && Math.min(2 * size, largest) <= bytesMax) {
-            size = Math.min(2 * size, largest);
+    private long sizeForRate(long bytes, long nanos, long bytesMax) {
+        double wanted = (double) bytes * TARGET_LIFETIME_NANOS / Math.max(1, nanos);
+        long size = smallestBytes;
+        while (size < wanted
+                && size < largestBytes
+                && Math.min(2 * size, largestBytes) <= bytesMax) {
+            size = Math.min(2 * size, largestBytes);
         }
         return size;
     }

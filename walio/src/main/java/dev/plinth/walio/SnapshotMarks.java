@@ -11,7 +11,8 @@ import java.util.List;
 
 /**
  * Finds the snapshot marks in a write-ahead log, without locking it. A starting member chooses one
- * of them as the point from which it replays the log.
+ * of them as the point from which it replays the log. This class can also make the log durable from
+ * that mark on, which does lock it.
  */
 public final class SnapshotMarks {
     private SnapshotMarks() {}
@@ -43,9 +44,9 @@ public final class SnapshotMarks {
     }
 
     /**
-     * Makes sure that the device has a mark and everything after it. {@link #valid} also finds
-     * marks that a crashed process left only in the page cache. Call this before you change other
-     * files because of such a mark. {@link WriteAheadLog#open} does it by itself.
+     * Makes a mark and everything after it durable. {@link #valid} may return a mark that a crashed
+     * process left only in the page cache. So call this before you change other files because of a
+     * mark. {@link WriteAheadLog#open} does it by itself.
      *
      * @throws IOException if the disk fails, or if a process has the log open for writing
      */
@@ -55,20 +56,20 @@ public final class SnapshotMarks {
     }
 
     /**
-     * Collects the committed marks. If reading stops at a damaged or cut-off record, the marks in
-     * the later segments are returned instead. If those have none, damage is thrown, and a cut-off
-     * record counts as the end.
+     * Collects the committed marks. If reading stops at a damaged or cut-off record, this returns
+     * the marks in the later segments instead. If those have none, it throws for a damaged record,
+     * and returns the earlier marks for a cut-off one.
      */
     private static List<SnapshotMark> collectSkippingDamage(List<DiskFile> files)
             throws IOException {
-        List<SnapshotMark> before = List.of();
+        List<SnapshotMark> earlierMarks = List.of();
         WalException damage = null;
         // The first file after the place where reading stops.
-        int next;
+        int nextFileIndex;
         try (RecordScanner scanner = new RecordScanner(files)) {
             try {
-                before = collect(scanner);
-                next = scanner.fileIndex() + 1;
+                earlierMarks = collect(scanner);
+                nextFileIndex = scanner.fileIndex() + 1;
             } catch (WalException e) {
                 damage = e;
                 // If a file's first crc does not continue the previous file, the damage is in the
@@ -77,12 +78,13 @@ public final class SnapshotMarks {
                         e.kind() == WalException.Kind.CRC_MISMATCH
                                 && scanner.offset() == 0
                                 && scanner.fileIndex() > 0;
-                next = scanner.fileIndex() + (isPreviousFileDamaged ? 0 : 1);
+                nextFileIndex = scanner.fileIndex() + (isPreviousFileDamaged ? 0 : 1);
             }
         }
-        if (next < files.size()) {
+        if (nextFileIndex < files.size()) {
             try {
-                List<SnapshotMark> marks = collectSkippingDamage(files.subList(next, files.size()));
+                List<SnapshotMark> marks =
+                        collectSkippingDamage(files.subList(nextFileIndex, files.size()));
                 if (!marks.isEmpty()) {
                     return marks;
                 }
@@ -95,21 +97,21 @@ public final class SnapshotMarks {
         if (damage != null) {
             throw damage;
         }
-        return before;
+        return earlierMarks;
     }
 
-    private record Found(SnapshotMark mark, Path file, long offset) {}
+    private record LocatedMark(SnapshotMark mark, Path file, long offset) {}
 
     private static List<SnapshotMark> collect(RecordScanner scanner) throws IOException {
-        List<Found> found = new ArrayList<>();
+        List<LocatedMark> found = new ArrayList<>();
         LogState state = null;
         try {
             while (scanner.next()) {
                 if (scanner.type() == Frame.TYPE_SNAPSHOT) {
-                    SnapshotMark mark = RecordCodec.snapshot(scanner.data());
-                    found.add(new Found(mark, scanner.file().path(), scanner.offset()));
+                    SnapshotMark mark = RecordCodec.decodeSnapshotMark(scanner.data());
+                    found.add(new LocatedMark(mark, scanner.file().path(), scanner.offset()));
                 } else if (scanner.type() == Frame.TYPE_STATE) {
-                    state = RecordCodec.state(scanner.data());
+                    state = RecordCodec.decodeState(scanner.data());
                 }
             }
         } catch (MalformedMessageException e) {
@@ -123,14 +125,14 @@ public final class SnapshotMarks {
                 throw e;
             }
         }
-        return committed(
+        return committedMarks(
                 found, state == null ? 0 : state.commit(), state == null ? 0 : state.term());
     }
 
-    private static List<SnapshotMark> committed(List<Found> found, long commit, long term)
-            throws WalException {
+    private static List<SnapshotMark> committedMarks(
+            List<LocatedMark> found, long commit, long term) throws WalException {
         List<SnapshotMark> marks = new ArrayList<>();
-        for (Found candidate : found) {
+        for (LocatedMark candidate : found) {
             SnapshotMark mark = candidate.mark;
             if (Long.compareUnsigned(mark.index(), commit) > 0) {
                 continue;

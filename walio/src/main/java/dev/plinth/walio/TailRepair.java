@@ -23,10 +23,10 @@ import org.jspecify.annotations.Nullable;
  * good one. It copies the remains of an unfinished batch to a backup file, overwrites them with
  * zeros, and restores the file's full size.
  *
- * <p>A disk writes a sector completely or not at all. So an unfinished batch can leave zeros in
- * place of a length word only if the whole rest of that sector is zero. If other bytes follow, and
- * records after them, the log was damaged in the middle. We refuse such a log; etcd silently drops
- * the records.
+ * <p>Each record begins with a <em>length word</em>, and a length word of zero normally ends the
+ * log. A disk writes a sector completely or not at all, so after a crash the rest of that word's
+ * sector is zero too. If it is not, and records follow, the log was damaged in the middle. We
+ * refuse such a log; etcd silently drops the records.
  *
  * <p>A torn record, which a crash has left incomplete, has only its own data behind its length
  * word. If the range that it claims contains other records, the length word was damaged, and we
@@ -38,36 +38,36 @@ final class TailRepair {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
     private static final ValueLayout.OfLong WORD =
             ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
-    private static final int PIECE_BYTES = 1 << 20;
+    private static final int BUFFER_BYTES = 1 << 20;
 
     private final Disk disk;
     private final DiskFile file;
-    private final long end;
-    private final long size;
+    private final long endOffset;
+    private final long fileBytes;
 
     /**
      * Creates a repair of one file.
      *
-     * @param end offset right after its last good record
+     * @param endOffset offset right after its last good record
      */
-    TailRepair(Disk disk, DiskFile file, long end) throws IOException {
+    TailRepair(Disk disk, DiskFile file, long endOffset) throws IOException {
         this.disk = disk;
         this.file = file;
-        this.end = end;
-        this.size = file.size();
+        this.endOffset = endOffset;
+        this.fileBytes = file.size();
     }
 
     /**
-     * Returns the offset right after the last non-zero byte of the file, but at least {@link #end}.
-     * {@code piece} serves as the read buffer.
+     * Returns the offset right after the last non-zero byte of the file, but at least {@link
+     * #endOffset}.
      */
-    private long endOfGarbage(MemorySegment piece) throws IOException {
-        long garbageEnd = end;
-        for (long at = end; at < size; at += PIECE_BYTES) {
-            long read = file.pread(piece.asSlice(0, Math.min(PIECE_BYTES, size - at)), at);
-            if (!RecordScanner.isZero(piece, 0, read)) {
+    private long endOfGarbage(MemorySegment buffer) throws IOException {
+        long garbageEnd = endOffset;
+        for (long at = endOffset; at < fileBytes; at += BUFFER_BYTES) {
+            long read = file.pread(buffer.asSlice(0, Math.min(BUFFER_BYTES, fileBytes - at)), at);
+            if (!RecordScanner.isZero(buffer, 0, read)) {
                 long i = read;
-                while (piece.get(ValueLayout.JAVA_BYTE, i - 1) == 0) {
+                while (buffer.get(ValueLayout.JAVA_BYTE, i - 1) == 0) {
                     i--;
                 }
                 garbageEnd = at + i;
@@ -77,21 +77,22 @@ final class TailRepair {
     }
 
     /** Rejects a log in which records continue after its apparent end. Changes nothing. */
-    void requireNoRecordsBehindEnd() throws IOException {
-        long border = Math.min(size, (end / Frame.SECTOR_BYTES + 1) * Frame.SECTOR_BYTES);
+    void requireNoRecordsAfterEnd() throws IOException {
+        long sectorEnd =
+                Math.min(fileBytes, (endOffset / Frame.SECTOR_BYTES + 1) * Frame.SECTOR_BYTES);
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment sector = arena.allocate(Frame.SECTOR_BYTES);
-            long read = file.pread(sector.asSlice(0, border - end), end);
+            long read = file.pread(sector.asSlice(0, sectorEnd - endOffset), endOffset);
             if (RecordScanner.isZero(sector, 0, read)) {
                 return;
             }
-            long garbageEnd = endOfGarbage(arena.allocate(PIECE_BYTES));
+            long garbageEnd = endOfGarbage(arena.allocate(BUFFER_BYTES));
             long found = findChainedRecords(arena, garbageEnd);
             if (found >= 0) {
                 throw WalException.at(
                         WalException.Kind.DATA_BEHIND_END,
                         file.path(),
-                        end,
+                        endOffset,
                         "the length word is zero, but a record follows at " + found);
             }
         }
@@ -105,21 +106,24 @@ final class TailRepair {
     void requireNoRecordsInsideTornRecord() throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment word = arena.allocate(Frame.WORD_BYTES);
-            if (file.pread(word, end) < Frame.WORD_BYTES) {
+            if (file.pread(word, endOffset) < Frame.WORD_BYTES) {
                 return;
             }
             long recordBytes = Frame.recordBytes(word.get(WORD, 0));
-            long rest = size - end - Frame.WORD_BYTES;
+            long rest = fileBytes - endOffset - Frame.WORD_BYTES;
             long claimedEnd =
                     recordBytes > rest
-                            ? size
-                            : end + Frame.WORD_BYTES + recordBytes + Frame.padding(recordBytes);
+                            ? fileBytes
+                            : endOffset
+                                    + Frame.WORD_BYTES
+                                    + recordBytes
+                                    + Frame.paddingFor(recordBytes);
             long found = findSuccessor(arena, claimedEnd);
             if (found >= 0) {
                 throw WalException.at(
                         WalException.Kind.DATA_BEHIND_END,
                         file.path(),
-                        end,
+                        endOffset,
                         "the length word is damaged, because a record follows at " + found);
             }
         }
@@ -131,23 +135,23 @@ final class TailRepair {
      */
     private long findChainedRecords(Arena arena, long garbageEnd) throws IOException {
         // One word more, because garbageEnd excludes the zeros that pad the last record.
-        MemorySegment rest = arena.allocate(garbageEnd - end + Frame.WORD_BYTES);
-        long length = file.pread(rest, end);
+        MemorySegment rest = arena.allocate(garbageEnd - endOffset + Frame.WORD_BYTES);
+        long length = file.pread(rest, endOffset);
         Crc32cChain chain = new Crc32cChain();
         ProtoFields fields = new ProtoFields();
         for (long at = Frame.WORD_BYTES; at + Frame.WORD_BYTES < length; at += Frame.WORD_BYTES) {
-            Candidate first = candidate(rest, at, length, fields);
+            Candidate first = parseCandidate(rest, at, length, fields);
             if (first == null) {
                 continue;
             }
-            Candidate second = candidate(rest, first.next, length, fields);
+            Candidate second = parseCandidate(rest, first.nextOffset, length, fields);
             if (second != null) {
                 chain.seed(first.crc);
                 int crc =
                         chain.update(
                                 rest.asByteBuffer(), (int) second.dataOffset, second.dataLength);
                 if (crc == second.crc) {
-                    return end + at;
+                    return endOffset + at;
                 }
             }
         }
@@ -160,8 +164,8 @@ final class TailRepair {
      * inside a value. Returns its offset, or -1 if there is none.
      */
     private long findSuccessor(Arena arena, long to) throws IOException {
-        MemorySegment rest = arena.allocate(to - end);
-        long length = file.pread(rest, end);
+        MemorySegment rest = arena.allocate(to - endOffset);
+        long length = file.pread(rest, endOffset);
         ProtoFields fields = new ProtoFields();
         fields.reset(rest, Frame.WORD_BYTES, length - Frame.WORD_BYTES);
         int crc;
@@ -176,12 +180,12 @@ final class TailRepair {
         }
         Crc32cChain chain = new Crc32cChain();
         for (long at = 2L * Frame.WORD_BYTES; at < length; at += Frame.WORD_BYTES) {
-            Candidate next = candidate(rest, at, length, fields);
+            Candidate next = parseCandidate(rest, at, length, fields);
             if (next != null) {
                 chain.seed(crc);
                 if (chain.update(rest.asByteBuffer(), (int) next.dataOffset, next.dataLength)
                         == next.crc) {
-                    return end + at;
+                    return endOffset + at;
                 }
             }
         }
@@ -191,15 +195,15 @@ final class TailRepair {
     /**
      * Bytes that have the form of a record.
      *
-     * @param next the offset at which the following record would begin
+     * @param nextOffset the offset at which the following record would begin
      */
-    private record Candidate(int crc, long dataOffset, int dataLength, long next) {}
+    private record Candidate(int crc, long dataOffset, int dataLength, long nextOffset) {}
 
     /**
      * Parses the bytes at an offset as a record, without checking its crc. Returns null if they do
      * not form a record.
      */
-    private static @Nullable Candidate candidate(
+    private static @Nullable Candidate parseCandidate(
             MemorySegment bytes, long at, long length, ProtoFields fields) {
         if (at + Frame.WORD_BYTES > length) {
             return null;
@@ -208,7 +212,7 @@ final class TailRepair {
         long recordBytes = Frame.recordBytes(word);
         if (word == 0
                 || recordBytes > length - at - Frame.WORD_BYTES
-                || Frame.padBytes(word) != Frame.padding(recordBytes)) {
+                || Frame.declaredPadding(word) != Frame.paddingFor(recordBytes)) {
             return null;
         }
         long type = 0;
@@ -234,41 +238,42 @@ final class TailRepair {
         }
         boolean isRecord =
                 type >= Frame.TYPE_METADATA && type <= Frame.TYPE_SNAPSHOT && dataOffset >= 0;
-        long next = at + Frame.WORD_BYTES + recordBytes + Frame.padding(recordBytes);
+        long next = at + Frame.WORD_BYTES + recordBytes + Frame.paddingFor(recordBytes);
         return isRecord ? new Candidate(crc, dataOffset, (int) dataLength, next) : null;
     }
 
     /**
-     * If anything follows the end, copies the file to {@code NAME.broken}, if there is space, and
-     * overwrites the remains with zeros. Then restores the file's full size. Durable on return.
+     * Overwrites anything after the log's end with zeros. Before it does so, it copies the file to
+     * {@code NAME.broken}, unless the disk is full. Finally it restores the file's full size.
+     * Durable on return.
      *
      * @param isTorn whether reading ended at an incomplete record
-     * @param fullSize size of a segment in bytes
+     * @param segmentBytes size of a segment in bytes
      */
-    void clearSpaceBehindEnd(boolean isTorn, long fullSize) throws IOException {
+    void clearSpaceAfterEnd(boolean isTorn, long segmentBytes) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment piece =
-                    arena.allocate(Math.min(PIECE_BYTES, size), /* byteAlignment= */ 4096);
-            long garbageEnd = endOfGarbage(piece);
+            MemorySegment buffer =
+                    arena.allocate(Math.min(BUFFER_BYTES, fileBytes), /* byteAlignment= */ 4096);
+            long garbageEnd = endOfGarbage(buffer);
             if (isTorn) {
                 LOG.log(System.Logger.Level.INFO, "repairing: path={0}", file.path());
             }
-            if (garbageEnd > end) {
+            if (garbageEnd > endOffset) {
                 LOG.log(
                         System.Logger.Level.WARNING,
                         "cleared the remains of an unfinished write after the end of the log:"
                                 + " path={0}, offset={1}, length={2}",
                         file.path(),
-                        Long.toString(end),
-                        Long.toString(garbageEnd - end));
-                keepCopy(piece);
-                overwriteWithZeros(piece, garbageEnd);
+                        Long.toString(endOffset),
+                        Long.toString(garbageEnd - endOffset));
+                keepCopy(buffer);
+                overwriteWithZeros(buffer, garbageEnd);
             }
-            long wholeSize = Math.max(fullSize, garbageEnd);
-            if (size < wholeSize) {
-                extend(wholeSize);
+            long targetBytes = Math.max(segmentBytes, garbageEnd);
+            if (fileBytes < targetBytes) {
+                extend(targetBytes);
             }
-            if (isTorn || garbageEnd > end || size < wholeSize) {
+            if (isTorn || garbageEnd > endOffset || fileBytes < targetBytes) {
                 file.fdatasync();
             }
             if (isTorn) {
@@ -284,12 +289,13 @@ final class TailRepair {
      * Copies the file to {@code NAME.broken}. The copy only helps to analyse the damage, so a full
      * disk must not prevent the start.
      */
-    private void keepCopy(MemorySegment piece) throws IOException {
+    private void keepCopy(MemorySegment buffer) throws IOException {
         Path target = file.path().resolveSibling(file.path().getFileName() + ".broken");
         try {
-            // Somebody may have linked or opened the copy of an earlier repair.
+            // Unlink the copy of an earlier repair instead of overwriting it, because somebody may
+            // have linked or opened it.
             removeIfPresent(target);
-            copyTo(target, piece, size);
+            copyTo(target, buffer, fileBytes);
         } catch (PosixException e) {
             if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
                 throw e;
@@ -310,7 +316,7 @@ final class TailRepair {
         }
     }
 
-    private void copyTo(Path target, MemorySegment piece, long length) throws IOException {
+    private void copyTo(Path target, MemorySegment buffer, long length) throws IOException {
         try (DiskFile copy =
                 disk.open(
                         target,
@@ -318,10 +324,10 @@ final class TailRepair {
                         OpenFlag.WRITE,
                         OpenFlag.CREATE,
                         OpenFlag.TRUNCATE)) {
-            for (long at = 0; at < length; at += PIECE_BYTES) {
-                long read = file.pread(piece.asSlice(0, Math.min(PIECE_BYTES, length - at)), at);
-                if (!RecordScanner.isZero(piece, 0, read)) {
-                    copy.pwrite(piece.asSlice(0, read), at);
+            for (long at = 0; at < length; at += BUFFER_BYTES) {
+                long read = file.pread(buffer.asSlice(0, Math.min(BUFFER_BYTES, length - at)), at);
+                if (!RecordScanner.isZero(buffer, 0, read)) {
+                    copy.pwrite(buffer.asSlice(0, read), at);
                 }
             }
             copy.ftruncate(length);
@@ -329,21 +335,21 @@ final class TailRepair {
         }
     }
 
-    private void overwriteWithZeros(MemorySegment piece, long to) throws IOException {
-        piece.fill((byte) 0);
-        for (long at = end; at < to; at += PIECE_BYTES) {
-            file.pwrite(piece.asSlice(0, Math.min(PIECE_BYTES, to - at)), at);
+    private void overwriteWithZeros(MemorySegment buffer, long to) throws IOException {
+        buffer.fill((byte) 0);
+        for (long at = endOffset; at < to; at += BUFFER_BYTES) {
+            file.pwrite(buffer.asSlice(0, Math.min(BUFFER_BYTES, to - at)), at);
         }
     }
 
-    private void extend(long wholeSize) throws IOException {
+    private void extend(long targetBytes) throws IOException {
         try {
-            file.fallocate(AllocateMode.EXTEND, 0, wholeSize);
+            file.fallocate(AllocateMode.EXTEND, 0, targetBytes);
         } catch (PosixException e) {
             if (e.errno() != Errno.EOPNOTSUPP) {
                 throw e;
             }
-            file.ftruncate(wholeSize);
+            file.ftruncate(targetBytes);
         }
     }
 }

@@ -58,7 +58,7 @@ final class TailWriter {
             reader.pread(block, bufferPosition);
             buffer.load(block);
         }
-        durableInBuffer = buffer.tail();
+        durableInBuffer = buffer.usedBytes();
         chain.seed(crc);
     }
 
@@ -76,7 +76,10 @@ final class TailWriter {
         buffer.clear();
     }
 
-    /** Shrinks the buffer of an elastic log to its first size. All records must be durable. */
+    /**
+     * Shrinks the buffer to its initial size if the log is elastic, that is, sized by its load. All
+     * records must be durable.
+     */
     void shrink() {
         buffer.shrink();
     }
@@ -109,12 +112,12 @@ final class TailWriter {
     }
 
     boolean hasUncommitted() {
-        return buffer.tail() > durableInBuffer;
+        return buffer.usedBytes() > durableInBuffer;
     }
 
     /** File offset of the next record. */
     long position() {
-        return bufferPosition + buffer.tail();
+        return bufferPosition + buffer.usedBytes();
     }
 
     SegmentFile file() {
@@ -131,19 +134,19 @@ final class TailWriter {
         timer.start(started);
         try {
             int length = buffer.padToBlock();
-            if (length < buffer.tail()) {
+            if (length < buffer.usedBytes()) {
                 throw new IllegalStateException(
-                        "a commit of " + length + " bytes for records up to " + buffer.tail());
+                        "a commit of " + length + " bytes for records up to " + buffer.usedBytes());
             }
-            file.writeDurably(buffer.memory(), length, bufferPosition);
+            file.writeDurably(buffer.content(), length, bufferPosition);
         } finally {
             timer.stop();
         }
-        long took = clock.monotonicNanos() - started;
-        observer.committed(took, recordsInBatch, buffer.tail() - durableInBuffer);
+        long tookNanos = clock.monotonicNanos() - started;
+        observer.committed(tookNanos, recordsInBatch, buffer.usedBytes() - durableInBuffer);
         long durableEnd = position();
-        bufferPosition += buffer.keepTailBlock();
-        durableInBuffer = buffer.tail();
+        bufferPosition += buffer.dropFullBlocks();
+        durableInBuffer = buffer.usedBytes();
         if (position() != durableEnd) {
             throw new IllegalStateException(
                     "the next record would stand at "

@@ -36,19 +36,19 @@ final class TemporaryFiles {
      * The path that an empty segment gets before its first records (its head) are written. etcd
      * ignores this file. The prefix {@code probe-} makes older releases delete it.
      */
-    static Path forHead(Path empty) {
-        return empty.resolveSibling("probe-head.tmp");
+    static Path pathWhileWritingHead(Path emptySegment) {
+        return emptySegment.resolveSibling("probe-head.tmp");
     }
 
     /**
-     * Fails if another process is creating a log in the directory, which shows in its lock on
+     * Fails if another process is creating a log in the directory. Such a process holds a lock on
      * {@code 0.tmp}.
      */
     static void requireNoCreator(Disk disk, Path directory) throws IOException {
         Path first = emptySegment(directory, 0);
         if (disk.exists(first)) {
             try (DiskFile file = disk.open(first, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE)) {
-                SegmentFile.requireLock(file);
+                SegmentFile.lockOrThrow(file);
             }
         }
     }

@@ -3,8 +3,9 @@ package dev.plinth.walio;
 import java.nio.file.Path;
 
 /**
- * Receives events from the log, for metrics. The log calls it on the thread that writes and on its
- * filler thread, so implementations must be quick and must not call the log.
+ * Receives events from the write-ahead log, for metrics. The log calls it on the thread that
+ * writes, and on the thread that fills the next segment with zeros. So implementations must be
+ * quick and must not call the log.
  */
 public interface WalObserver {
     /** Ignores all events. */

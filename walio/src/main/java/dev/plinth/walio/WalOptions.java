@@ -10,17 +10,19 @@ import java.util.Optional;
  *     goes to a new one. A multiple of 4096
  * @param bufferBytes how many bytes can wait for a commit; when the buffer is full, {@code append}
  *     writes it out early. A multiple of 4096
- * @param writePath how batches are made durable; if empty, the log measures all paths in its
- *     directory on start and chooses one ({@link WritePathChoice})
- * @param backgroundFiller whether a background thread prepares the next segment. Without it, the
- *     log prepares the segment when it needs it, which suits single-threaded simulations
+ * @param writePath the I/O method that makes batches durable. If empty, the log tries all methods
+ *     in its directory on start, and chooses one by their timings ({@link WritePathChoice})
+ * @param backgroundFiller whether a background thread, the <em>filler</em>, prepares the next
+ *     segment. Otherwise the log prepares each segment on demand, which suits single-threaded
+ *     simulations
  * @param zeroAhead whether new segments are filled with zeros, so that commits change no metadata.
  *     Useless on copy-on-write file systems
  * @param sync false gives up durability (the flag {@code --unsafe-no-fsync})
  * @param observer receives events about commits, syncs and new segments
- * @param quietSegmentBytes 0 if all segments have the same size. Otherwise the log is
- *     <em>elastic</em>: segments and buffer follow its load, and this is the smallest segment. Such
- *     a log has no filler thread, see {@link WriteAheadLog#filler}
+ * @param quietSegmentBytes the smallest segment size of an <em>elastic</em> log, which it uses
+ *     while it writes little. The segments and the buffer of such a log grow and shrink with its
+ *     load, and it has no filler thread, see {@link WriteAheadLog#filler}. 0 for a log whose
+ *     segments all have the same size
  */
 public record WalOptions(
         long segmentBytes,

@@ -50,18 +50,19 @@ import org.jspecify.annotations.Nullable;
  * costs one system call. A new segment (every 64 MB) costs another write and two syncs of the
  * directory. Background work, called the <em>filler</em>, fills it with zeros in advance.
  *
- * <p>An {@linkplain WalOptions#isElastic elastic} log grows with its load by itself. It becomes
- * small again through {@link #review}, {@link #shrink} and {@link #purge}.
+ * <p>An {@linkplain WalOptions#isElastic elastic} log has no fixed segment size: its segments grow
+ * with its load. It becomes small again through {@link #review}, {@link #shrink} and {@link
+ * #purge}.
  *
  * <p>Only one thread at a time may call {@code append…}, {@link #commit}, {@link #shrink} and
  * {@link #close}. The other methods document their own rules.
  */
 public final class WriteAheadLog implements AutoCloseable {
     /**
-     * An elastic log is oversized if its locked segments take more bytes than this many segments of
-     * the size that its load needs.
+     * An elastic log is oversized if its locked segments together take more than this many times
+     * the segment size that suits its load.
      */
-    private static final int NEEDED_SEGMENTS_MAX = 8;
+    private static final int OVERSIZE_FACTOR = 8;
 
     private final Clock clock;
     private final LogDirectory directory;
@@ -70,17 +71,17 @@ public final class WriteAheadLog implements AutoCloseable {
     private @Nullable Replay replay;
     private final CommitTimer timer = new CommitTimer();
     private final SegmentAllocator allocator;
-    private final HeldSegments held;
+    private final HeldSegments heldSegments;
     private final TailWriter tail;
     private final SegmentRotation rotation;
     private final SegmentPurge purge;
 
     /** The first failure of a write or sync; null while the log is usable. */
-    private final AtomicReference<@Nullable Throwable> fence = new AtomicReference<>();
+    private final AtomicReference<@Nullable Throwable> fenceCause = new AtomicReference<>();
 
     /**
-     * Index of the last entry or snapshot mark that was appended. The next segment's name contains
-     * it plus one.
+     * Index of the last entry or snapshot mark that was appended. The next segment is named after
+     * the following index.
      */
     private long lastSavedIndex;
 
@@ -101,15 +102,15 @@ public final class WriteAheadLog implements AutoCloseable {
             byte[] metadata,
             Replay replay,
             SegmentAllocator allocator,
-            HeldSegments held) {
+            HeldSegments heldSegments) {
         this.clock = clock;
         this.directory = directory;
         this.options = options;
         this.metadata = metadata.clone();
         this.replay = replay;
         this.allocator = allocator;
-        this.held = held;
-        this.tail = new TailWriter(clock, timer, options, held.lastFile());
+        this.heldSegments = heldSegments;
+        this.tail = new TailWriter(clock, timer, options, heldSegments.lastFile());
         this.rotation =
                 new SegmentRotation(
                         disk,
@@ -118,9 +119,9 @@ public final class WriteAheadLog implements AutoCloseable {
                         options.observer(),
                         this.metadata,
                         allocator,
-                        held,
+                        heldSegments,
                         tail);
-        this.purge = new SegmentPurge(disk, directory, options, allocator, held);
+        this.purge = new SegmentPurge(disk, directory, options, allocator, heldSegments);
     }
 
     // ---- creating and opening ----
@@ -142,7 +143,7 @@ public final class WriteAheadLog implements AutoCloseable {
             throws IOException {
         WriteAheadLog log = createAtFirstCommit(disk, clock, directory, metadata, options);
         try {
-            log.rotation.nameFirst();
+            log.rotation.renameFirstSegment();
             return log;
         } catch (IOException | RuntimeException e) {
             log.fence(e); // so that close() does not write
@@ -172,13 +173,13 @@ public final class WriteAheadLog implements AutoCloseable {
         TemporaryFiles.requireNoCreator(disk, directory);
         TemporaryFiles.removeLeftovers(disk, directory);
         WritePathChoice choice =
-                WritePathChoice.make(
+                WritePathChoice.choose(
                         disk, clock, directory, options, WritePathChoice.CREATE_LIMIT_NANOS);
         SegmentAllocator allocator = new SegmentAllocator(disk, clock, directory, options, choice);
         WriteAheadLog log = null;
         try {
             allocator.start(/* logPosition= */ 0, /* fileBytes= */ 0);
-            SegmentAllocator.Prepared first = allocator.takeComplete();
+            SegmentAllocator.PreparedSegment first = allocator.takeFullyZeroed();
             HeldSegments held = new HeldSegments();
             held.add(new SegmentName(/* sequence= */ 0, /* firstIndex= */ 0), first.file());
             Replay emptyReplay = new Replay(SnapshotMark.START);
@@ -192,7 +193,7 @@ public final class WriteAheadLog implements AutoCloseable {
                             emptyReplay,
                             allocator,
                             held);
-            log.writeFirst(first.path());
+            log.writeInitialRecords(first.path());
             return log;
         } catch (IOException | RuntimeException e) {
             if (log != null) {
@@ -206,10 +207,10 @@ public final class WriteAheadLog implements AutoCloseable {
     /**
      * Durably writes the first records of a new log. Its segment keeps the temporary name for now.
      */
-    private void writeFirst(Path temporary) throws IOException {
+    private void writeInitialRecords(Path temporary) throws IOException {
         rotation.putHead(SnapshotMark.START);
         writeBuffer();
-        rotation.beginUnnamed(temporary);
+        rotation.setTemporaryPath(temporary);
     }
 
     /**
@@ -277,10 +278,10 @@ public final class WriteAheadLog implements AutoCloseable {
             TemporaryFiles.removeLeftovers(disk, directory); // first, in case the disk is full
             recovery.clearTail(options.smallestSegmentBytes());
             WritePathChoice choice =
-                    WritePathChoice.make(
+                    WritePathChoice.choose(
                             disk, clock, directory, options, WritePathChoice.OPEN_LIMIT_NANOS);
             allocator = new SegmentAllocator(disk, clock, directory, options, choice);
-            held.adopt(disk, recovery, allocator.writePath().path(), options.sync());
+            held.adopt(disk, recovery, allocator.writePathChoice().path(), options.sync());
             log =
                     new WriteAheadLog(
                             disk,
@@ -292,7 +293,7 @@ public final class WriteAheadLog implements AutoCloseable {
                             allocator,
                             held);
             log.continueAfterRecovery(recovery, recovery.replay());
-            allocator.start(log.position(), recovery.last().size());
+            allocator.start(log.position(), recovery.lastFile().size());
             return log;
         } catch (IOException | RuntimeException e) {
             if (log != null) {
@@ -316,17 +317,17 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /** Prepares a recovered log for appending after its last record. */
-    private void continueAfterRecovery(Recovery recovery, Replay found) throws IOException {
-        tail.continueAfter(recovery.last(), recovery.end(), recovery.crc());
-        lastSavedIndex = found.lastSavedIndex();
-        newestMark = found.snapshot();
-        found.state().ifPresent(state -> rotation.rememberState(state.bytes()));
-        if (recovery.end() == 0) {
+    private void continueAfterRecovery(Recovery recovery, Replay replayed) throws IOException {
+        tail.continueAfter(recovery.lastFile(), recovery.endOffset(), recovery.crc());
+        lastSavedIndex = replayed.lastSavedIndex();
+        newestMark = replayed.snapshot();
+        replayed.state().ifPresent(state -> rotation.rememberState(state.bytes()));
+        if (recovery.endOffset() == 0) {
             // If syncs are off, a power loss can leave an empty segment. Without its first records
             // (the crc, the metadata and the hard state), no later start could read from it.
             rotation.putHead(/* mark= */ null);
         }
-        replayPoints.passed(position(), tail.crc(), lastSavedIndex);
+        replayPoints.recordPosition(position(), tail.crc(), lastSavedIndex);
     }
 
     /**
@@ -394,7 +395,7 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     public void appendState(byte[] state) throws IOException {
         makeRoom(state.length);
-        replayPoints.stateAt(position());
+        replayPoints.recordHardStateAt(position());
         tail.put(Frame.TYPE_STATE, state, 0, state.length);
         rotation.rememberState(state);
     }
@@ -433,7 +434,7 @@ public final class WriteAheadLog implements AutoCloseable {
         if (hasUncommitted()) {
             writeBuffer();
             try {
-                rotation.nameFirst();
+                rotation.renameFirstSegment();
             } catch (IOException | RuntimeException | Error e) {
                 throw fence(e);
             }
@@ -447,13 +448,15 @@ public final class WriteAheadLog implements AutoCloseable {
 
     /**
      * Starts a new segment if this one is full and all of it is durable. Writes the buffer early if
-     * the record does not fit. Until the first commit, the log has no name yet ({@link
-     * #createAtFirstCommit}) and must stay in one segment.
+     * the record does not fit. No new segment starts while the first one still has its temporary
+     * name ({@link #createAtFirstCommit}).
      */
     private void makeRoom(int dataBytes) throws IOException {
         requireUsable();
-        if (!hasUncommitted() && rotation.isNamed() && position() >= allocator.sizes().current()) {
-            cut(/* isEarly= */ false, /* mark= */ null);
+        if (!hasUncommitted()
+                && rotation.hasFinalName()
+                && position() >= allocator.sizes().currentBytes()) {
+            startNewSegment(/* isShrinking= */ false, /* mark= */ null);
         }
         if (!tail.hasRoomFor(dataBytes) && hasUncommitted()) {
             writeBuffer();
@@ -471,24 +474,25 @@ public final class WriteAheadLog implements AutoCloseable {
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
         }
-        allocator.committed(position());
-        replayPoints.passed(position(), tail.crc(), lastSavedIndex);
+        allocator.onCommit(position());
+        replayPoints.recordPosition(position(), tail.crc(), lastSavedIndex);
     }
 
     /**
      * Starts a new segment.
      *
-     * @param isEarly whether an elastic log leaves its segment before it is full, to continue in a
-     *     smaller one
+     * @param isShrinking whether an elastic log leaves its segment before it is full, to continue
+     *     in a smaller one
      * @param mark null, or a snapshot mark that no entry follows. The new segment then repeats the
      *     mark, and has its index in its name, so that a start from there needs no older segment
      */
-    private void cut(boolean isEarly, @Nullable SnapshotMark mark) throws IOException {
+    private void startNewSegment(boolean isShrinking, @Nullable SnapshotMark mark)
+            throws IOException {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
             purge.purgeToLimit();
             replayPoints.clear();
-            rotation.rotate(isEarly, mark == null ? lastSavedIndex + 1 : mark.index(), mark);
+            rotation.rotate(isShrinking, mark == null ? lastSavedIndex + 1 : mark.index(), mark);
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
         }
@@ -514,27 +518,28 @@ public final class WriteAheadLog implements AutoCloseable {
         if (!options.isElastic()) {
             return Load.BUSY;
         }
-        allocator.review();
-        long wanted = allocator.sizes().reviewed();
+        allocator.measureSuitableSize();
+        long suitableBytes = allocator.sizes().suitableBytes();
         if (allocator.isTooLarge()
-                || (wanted < options.segmentBytes()
-                        && held.bytes() > NEEDED_SEGMENTS_MAX * wanted)) {
+                || (suitableBytes < options.segmentBytes()
+                        && heldSegments.bytes() > OVERSIZE_FACTOR * suitableBytes)) {
             return Load.OVERSIZED;
         }
-        return wanted == options.quietSegmentBytes() ? Load.QUIET : Load.BUSY;
+        return suitableBytes == options.quietSegmentBytes() ? Load.QUIET : Load.BUSY;
     }
 
     /**
      * Commits, and makes the buffer of an elastic log small. If its segment is too large, the log
-     * continues in a smaller one. If the log ends with a snapshot mark at the given index, it also
-     * releases all older segments, which {@link #releaseTo} can only do after further entries.
+     * continues in a smaller one. If the log ends with a snapshot mark at {@code durableIndex}, it
+     * starts a new segment and releases all older ones. {@link #releaseTo} could release those only
+     * after further entries.
      *
      * @param durableIndex the caller needs no entry up to here any more, and the log's hard state
      *     says that they are committed; 0 keeps all segments
      */
     public void shrink(long durableIndex) throws IOException {
         commit();
-        if (!options.isElastic() || !rotation.isNamed()) {
+        if (!options.isElastic() || !rotation.hasFinalName()) {
             return;
         }
         SnapshotMark mark = newestMark;
@@ -542,10 +547,10 @@ public final class WriteAheadLog implements AutoCloseable {
                 && mark.index() == durableIndex
                 && lastSavedIndex == durableIndex
                 && mark.confState() != null) {
-            cut(/* isEarly= */ true, mark);
-            HeldSegments.unlock(held.releaseOlder());
+            startNewSegment(/* isShrinking= */ true, mark);
+            HeldSegments.closeFiles(heldSegments.releaseAllButLast());
         } else if (allocator.isTooLarge()) {
-            cut(/* isEarly= */ true, /* mark= */ null);
+            startNewSegment(/* isShrinking= */ true, /* mark= */ null);
         }
         tail.shrink();
     }
@@ -558,19 +563,19 @@ public final class WriteAheadLog implements AutoCloseable {
      * @throws IllegalStateException if the log has a filler thread
      */
     public SegmentFiller filler(Runnable wakeUp) {
-        allocator.driveWith(wakeUp);
+        allocator.setDriver(wakeUp);
         return new SegmentFiller(allocator);
     }
 
     /** The size of the current segment. In an elastic log, it shows the load. Any thread. */
     public long segmentBytes() {
-        return allocator.sizes().current();
+        return allocator.sizes().currentBytes();
     }
 
     // ---- failure ----
 
     private void requireUsable() throws WalFencedException {
-        Throwable failed = fence.get();
+        Throwable failed = fenceCause.get();
         if (failed != null) {
             throw new WalFencedException(failed);
         }
@@ -581,13 +586,13 @@ public final class WriteAheadLog implements AutoCloseable {
 
     /** Makes all later writes fail. Returns the exception for the caller to throw. */
     private WalFencedException fence(Throwable failed) {
-        fence.compareAndSet(null, failed);
+        fenceCause.compareAndSet(null, failed);
         return new WalFencedException(failed);
     }
 
     /** Whether a write has failed, so that the process must exit. Any thread. */
     public boolean isFenced() {
-        return fence.get() != null;
+        return fenceCause.get() != null;
     }
 
     // ---- status and purge ----
@@ -601,11 +606,11 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /**
-     * How long ago the last commit that has ended began, in nanoseconds; {@link Long#MAX_VALUE} if
-     * none has ended since the log was opened. Any thread.
+     * The nanoseconds since the start of the last finished commit; {@link Long#MAX_VALUE} if none
+     * has finished since the log was opened. Any thread.
      */
     public long lastCommitAgeNanos() {
-        return timer.lastAgeNanos(clock.monotonicNanos());
+        return timer.nanosSinceLastCommitStart(clock.monotonicNanos());
     }
 
     /**
@@ -621,12 +626,12 @@ public final class WriteAheadLog implements AutoCloseable {
      * nanoseconds. The first report may be an end. Any thread.
      */
     public void observeFiller(LongConsumer begin, LongConsumer end) {
-        allocator.observe(begin, end);
+        allocator.setWorkListeners(begin, end);
     }
 
     /** How the log writes its commits, and the measurements behind that choice. Any thread. */
     public WritePathChoice writePath() {
-        return allocator.writePath();
+        return allocator.writePathChoice();
     }
 
     /**
@@ -634,7 +639,7 @@ public final class WriteAheadLog implements AutoCloseable {
      * thread.
      */
     public List<Path> segments() {
-        return held.names().stream().map(directory::resolve).toList();
+        return heldSegments.names().stream().map(directory::resolve).toList();
     }
 
     /**
@@ -659,18 +664,18 @@ public final class WriteAheadLog implements AutoCloseable {
         if (!options.isElastic()) {
             throw new IllegalStateException("only an elastic log has a limit");
         }
-        allocator.limitTo(bytes);
+        allocator.setSizeLimit(bytes);
     }
 
     /**
      * Deletes the oldest segments until at most {@code segmentsMax} are left; 0 keeps all. Stops at
      * the first segment that this or another process has locked. The filler then frees their space
-     * in steps. Whoever has linked or opened such a file keeps it unchanged. Any thread except the
-     * log writer, because it may wait for the disk.
+     * in steps. A file that somebody has hard-linked or opened keeps its content. Any thread except
+     * the log writer, because it may wait for the disk.
      *
-     * <p>An elastic log may keep fewer. If its last {@link #review} has found that smaller segments
-     * are enough, it keeps only as many bytes as {@code 2 * segmentsMax} segments of that size
-     * have.
+     * <p>An elastic log may keep fewer. If its last {@link #review} has found that a smaller
+     * segment size is enough, the kept bytes are limited to {@code 2 * segmentsMax} times that
+     * size.
      *
      * @return the deleted files
      */
@@ -679,8 +684,8 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /**
-     * Commits pending records, stops the filler thread and closes the files. Removes a log that
-     * does not exist yet, see {@link #createAtFirstCommit}. Closing twice does nothing.
+     * Commits pending records, stops the filler thread and closes the files. A log from {@link
+     * #createAtFirstCommit} that has had no commit is deleted instead. Closing twice does nothing.
      */
     @Override
     public void close() throws IOException {
@@ -689,16 +694,16 @@ public final class WriteAheadLog implements AutoCloseable {
         }
         try {
             if (!isFenced()) {
-                if (rotation.isNamed()) {
+                if (rotation.hasFinalName()) {
                     commit();
-                    closedLog = options.sync() ? describe() : null;
+                    closedLog = options.sync() ? describeForResume() : null;
                 } else {
-                    rotation.removeUnnamed();
+                    rotation.removeIfTemporary();
                 }
             }
         } finally {
             isClosed = true;
-            purge.stop();
+            purge.stopLimitPurges();
             tail.free();
             try {
                 allocator.close();
@@ -706,7 +711,7 @@ public final class WriteAheadLog implements AutoCloseable {
                 // If the switch to a new segment has failed, only the tail writer has that file.
                 // Otherwise it is closed twice, which is harmless.
                 try (SegmentFile _ = tail.file()) {
-                    held.closeAll();
+                    heldSegments.closeAll();
                 }
             }
         }
@@ -733,7 +738,7 @@ public final class WriteAheadLog implements AutoCloseable {
             int replayCrc,
             long endOffset) {}
 
-    private ClosedLog describe() {
+    private ClosedLog describeForResume() {
         SnapshotMark mark = newestMark;
         ReplayPoints.Point point = replayPoints.forMark(mark.index());
         return new ClosedLog(

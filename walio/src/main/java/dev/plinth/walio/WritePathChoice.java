@@ -13,7 +13,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The {@link WritePath} that a log uses, and the measurements behind the choice.
+ * Chooses the {@link WritePath} that a log uses, and holds it with the measurements behind the
+ * choice. A write path is not a file path, but a way to write durably, such as with direct I/O or
+ * through the page cache.
  *
  * @param path the chosen path
  * @param figures the measurements, fastest first; empty if the path was configured, if syncs are
@@ -43,14 +45,14 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
     static final long OPEN_LIMIT_NANOS = 300_000_000;
 
     /** Another path must take less than this fraction of the preferred one's time to replace it. */
-    private static final double WORTHWHILE = 0.95;
+    private static final double TIME_RATIO_MAX = 0.95;
 
     /**
-     * The fraction that replaces {@link #WORTHWHILE} if the other path gives up direct writes. It
-     * is stricter because the measurement does not show what the page cache costs for long batches,
-     * and its figures differ by a tenth from start to start.
+     * Like {@link #TIME_RATIO_MAX}, for a buffered path that would replace a direct one. It is
+     * stricter because the measurement does not show what the page cache costs for long batches,
+     * and because the results vary by a tenth from start to start.
      */
-    private static final double WORTH_THE_CACHE = 0.8;
+    private static final double BUFFERED_TIME_RATIO_MAX = 0.8;
 
     public WritePathChoice {
         figures = List.copyOf(figures);
@@ -60,7 +62,7 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
      * Takes the configured path, or measures all paths and chooses one. Falls back to the page
      * cache where direct writes do not work.
      */
-    static WritePathChoice make(
+    static WritePathChoice choose(
             Disk disk, Clock clock, Path directory, WalOptions options, long limitNanos)
             throws IOException {
         WritePath wanted = options.writePath().orElse(WritePath.DIRECT_DSYNC);
@@ -89,7 +91,7 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
                         .toList();
         Timings chosen =
                 sorted.stream()
-                        .filter(each -> replaces(each, preferred))
+                        .filter(each -> isClearlyFaster(each, preferred))
                         .findFirst()
                         .orElse(preferred);
         return new WritePathChoice(
@@ -98,15 +100,16 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
     }
 
     /**
-     * Whether another path is clearly faster than the preferred one, in the minimum and in all
-     * three quartiles. The median alone would not do: on a busy machine, it is mostly the wait for
-     * a core or for other writers, while the fastest writes still show the path itself.
+     * Whether another path is clearly faster than the preferred one, in the minimum (quartile 0)
+     * and in all three quartiles. The median alone would not do: on a busy machine, it is mostly
+     * the wait for a core or for other writers. The fastest writes still show the cost of the path
+     * itself.
      */
-    private static boolean replaces(Timings other, Timings preferred) {
-        boolean needsCache = preferred.path().isDirect() && !other.path().isDirect();
-        double share = needsCache ? WORTH_THE_CACHE : WORTHWHILE;
+    private static boolean isClearlyFaster(Timings other, Timings preferred) {
+        boolean givesUpDirectWrites = preferred.path().isDirect() && !other.path().isDirect();
+        double ratioMax = givesUpDirectWrites ? BUFFERED_TIME_RATIO_MAX : TIME_RATIO_MAX;
         return IntStream.rangeClosed(0, 3)
-                .allMatch(number -> other.quartile(number) < preferred.quartile(number) * share);
+                .allMatch(number -> other.quartile(number) < preferred.quartile(number) * ratioMax);
     }
 
     /** The measurements as one line for a log message. */

@@ -12,14 +12,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Measures each {@link WritePath} in the log's own directory. The paths take turns at durably
- * overwriting one block, each in its own temporary file of zeros. This takes 40 syncs for each of
- * up to four paths. On a slow disk, the probe ends early, when a sixth of its time limit has passed
- * and each path has three measurements. If it reaches the limit itself, it has no result. Only one
+ * Measures each {@link WritePath} (a method of writing durably, not a file path) in the log's own
+ * directory. The write paths take turns at durably overwriting one block, each in its own temporary
+ * file of zeros. Each of up to four write paths makes {@value #WARM_UP_ROUNDS} writes to warm up,
+ * and then {@value #ROUNDS} measured ones.
+ *
+ * <p>On a slow disk, the probe ends early: once a sixth of its time limit has passed, and each
+ * write path has three measurements. If it uses up the whole time limit, it has no result. Only one
  * thread may use a probe.
  */
 final class WritePathProbe {
-    private static final int BLOCK = 4096;
+    private static final int BLOCK_BYTES = 4096;
     private static final int WARM_UP_ROUNDS = 8;
     private static final int ROUNDS = 32;
     private static final int ROUNDS_MIN = 3;
@@ -38,20 +41,20 @@ final class WritePathProbe {
     }
 
     /** A path with its file and its measurements. */
-    private static final class Lane {
-        final WritePath path;
-        final Path name;
+    private static final class Candidate {
+        final WritePath writePath;
+        final Path filePath;
         final SegmentFile file;
         final List<Long> nanos = new ArrayList<>();
 
-        Lane(WritePath path, Path name, SegmentFile file) {
-            this.path = path;
-            this.name = name;
+        Candidate(WritePath writePath, Path filePath, SegmentFile file) {
+            this.writePath = writePath;
+            this.filePath = filePath;
             this.file = file;
         }
 
         Timings timings() {
-            return new Timings(path, nanos);
+            return new Timings(writePath, nanos);
         }
     }
 
@@ -75,27 +78,30 @@ final class WritePathProbe {
      * @throws IOException if writing fails for another reason; the log could not write either
      */
     List<Timings> measure(boolean isDirectPossible) throws IOException {
-        List<Lane> lanes = new ArrayList<>();
-        long giveUpNanos = clock.monotonicNanos() + limitNanos;
+        List<Candidate> candidates = new ArrayList<>();
+        long deadlineNanos = clock.monotonicNanos() + limitNanos;
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment zeros = arena.allocate((long) (WARM_UP_ROUNDS + ROUNDS) * BLOCK, BLOCK);
+            MemorySegment zeros =
+                    arena.allocate((long) (WARM_UP_ROUNDS + ROUNDS) * BLOCK_BYTES, BLOCK_BYTES);
             for (WritePath path : WritePath.values()) {
-                if (clock.monotonicNanos() > giveUpNanos) {
+                if (clock.monotonicNanos() > deadlineNanos) {
                     return List.of();
                 }
                 if (isDirectPossible || !path.isDirect()) {
-                    lanes.add(open(path, zeros));
+                    candidates.add(open(path, zeros));
                 }
             }
-            MemorySegment block = arena.allocate(BLOCK, BLOCK).fill((byte) 1);
-            if (!run(lanes, block, giveUpNanos)) {
+            MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES).fill((byte) 1);
+            if (!timeWrites(candidates, block, deadlineNanos)) {
                 return List.of();
             }
-            // A file switches to another write path if the system refuses its own. Its measurements
-            // are then left out.
-            return lanes.stream()
-                    .filter(lane -> lane.file.writePath() == lane.path && !lane.nanos.isEmpty())
-                    .map(Lane::timings)
+            // A SegmentFile falls back to another write path if the kernel refuses the requested
+            // one. Leave out such a candidate, because it has measured the wrong path.
+            return candidates.stream()
+                    .filter(candidate ->
+                            candidate.file.writePath() == candidate.writePath
+                                    && !candidate.nanos.isEmpty())
+                    .map(Candidate::timings)
                     .toList();
         } catch (PosixException e) {
             if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
@@ -103,51 +109,54 @@ final class WritePathProbe {
             }
             return List.of();
         } finally {
-            for (Lane lane : lanes) {
-                lane.file.close();
-                disk.unlink(lane.name);
+            for (Candidate candidate : candidates) {
+                candidate.file.close();
+                disk.unlink(candidate.filePath);
             }
         }
     }
 
-    private Lane open(WritePath path, MemorySegment zeros) throws IOException {
-        Path name = directory.resolve("probe-" + path.label() + ".tmp");
-        SegmentFile file = SegmentFile.create(disk, name, path, /* sync= */ true);
+    private Candidate open(WritePath writePath, MemorySegment zeros) throws IOException {
+        Path filePath = directory.resolve("probe-" + writePath.label() + ".tmp");
+        SegmentFile file = SegmentFile.create(disk, filePath, writePath, /* sync= */ true);
         try {
             file.writer().ftruncate(0);
             file.writer().pwrite(zeros, 0);
             file.writer().fsync();
-            return new Lane(path, name, file);
+            return new Candidate(writePath, filePath, file);
         } catch (IOException | RuntimeException e) {
             file.close();
-            disk.unlink(name);
+            disk.unlink(filePath);
             throw e;
         }
     }
 
     /**
-     * Times the writes of all lanes, and adds the times to them. Returns false if the disk was too
-     * slow for enough measurements.
+     * Times the writes of all candidates, and stores the times in them. Returns false if the disk
+     * was too slow for enough measurements.
      */
-    private boolean run(List<Lane> lanes, MemorySegment block, long giveUpNanos)
+    private boolean timeWrites(List<Candidate> candidates, MemorySegment block, long deadlineNanos)
             throws IOException {
         long earlyEndNanos = clock.monotonicNanos() + limitNanos / EARLY_END_DIVISOR;
         for (int round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++) {
             boolean isLate = clock.monotonicNanos() > earlyEndNanos;
-            if (isLate && lanes.stream().allMatch(lane -> lane.nanos.size() >= ROUNDS_MIN)) {
+            if (isLate
+                    && candidates.stream()
+                            .allMatch(candidate -> candidate.nanos.size() >= ROUNDS_MIN)) {
                 return true;
             }
-            for (int i = 0; i < lanes.size(); i++) {
+            for (int i = 0; i < candidates.size(); i++) {
                 // Alternate the direction, so that no path always runs after the same other one.
-                Lane lane = lanes.get(round % 2 == 0 ? i : lanes.size() - 1 - i);
+                Candidate candidate =
+                        candidates.get(round % 2 == 0 ? i : candidates.size() - 1 - i);
                 long start = clock.monotonicNanos();
-                if (start > giveUpNanos) {
+                if (start > deadlineNanos) {
                     return false;
                 }
-                lane.file.writeDurably(block, BLOCK, (long) round * BLOCK);
+                candidate.file.writeDurably(block, BLOCK_BYTES, (long) round * BLOCK_BYTES);
                 long took = clock.monotonicNanos() - start;
                 if (round >= WARM_UP_ROUNDS || isLate) { // a slow disk gets a shorter warm-up
-                    lane.nanos.add(took);
+                    candidate.nanos.add(took);
                 }
             }
         }

@@ -42,7 +42,8 @@ class BackgroundWorkTest {
 
     private SegmentAllocator allocator() throws IOException {
         WritePathChoice choice =
-                WritePathChoice.make(disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
+                WritePathChoice.choose(
+                        disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
         return new SegmentAllocator(disk, clock, WAL, OPTIONS, choice);
     }
 
@@ -96,7 +97,7 @@ class BackgroundWorkTest {
             assertThat(pieces).isEqualTo(1);
             assertThat(bytesOnDisk()).as("reserved at once").isEqualTo(SEGMENT_BYTES);
             for (long position = 4096; position <= SEGMENT_BYTES / 2; position += 4096) {
-                allocator.committed(position);
+                allocator.onCommit(position);
                 int steps = doDueWork(allocator);
                 assertThat(steps).isLessThanOrEqualTo(1);
                 pieces += steps;
@@ -110,8 +111,8 @@ class BackgroundWorkTest {
     void aBurstGetsLargePieces() throws IOException {
         CountDownLatch complete = completion(NEXT);
         try (SegmentAllocator allocator = allocator()) {
-            for (int left = FillPace.SMALL_COMMITS_AFTER_FLOOD; left >= 0; left--) {
-                allocator.committed(SEGMENT_BYTES - left * 4096L);
+            for (int left = FillPace.SMALL_COMMITS_TO_END_FLOOD; left >= 0; left--) {
+                allocator.onCommit(SEGMENT_BYTES - left * 4096L);
             }
             assertThat(doDueWork(allocator)).isEqualTo(SEGMENT_BYTES / FillPace.LARGE_PIECE_BYTES);
             assertThat(complete.getCount()).isZero();
@@ -124,12 +125,12 @@ class BackgroundWorkTest {
         try (SegmentAllocator allocator = allocator()) {
             var _ = doDueWork(allocator);
             long position = SEGMENT_BYTES / 2;
-            for (int small = 0; small < FillPace.SMALL_COMMITS_AFTER_FLOOD; small++) {
-                allocator.committed(position);
+            for (int small = 0; small < FillPace.SMALL_COMMITS_TO_END_FLOOD; small++) {
+                allocator.onCommit(position);
                 assertThat(doDueWork(allocator)).isZero();
                 position += 4096;
             }
-            allocator.committed(position);
+            allocator.onCommit(position);
             assertThat(doDueWork(allocator)).isPositive();
             assertThat(complete.getCount()).isZero();
         }
@@ -140,7 +141,7 @@ class BackgroundWorkTest {
         CountDownLatch complete = completion(NEXT);
         try (SegmentAllocator allocator = allocator()) {
             var _ = doDueWork(allocator);
-            allocator.committed(SEGMENT_BYTES - 4096);
+            allocator.onCommit(SEGMENT_BYTES - 4096);
             assertThat(doDueWork(allocator)).isOne();
             assertThat(complete.getCount()).isZero();
             assertThat(bytesOnDisk()).isEqualTo(SEGMENT_BYTES);
@@ -184,7 +185,7 @@ class BackgroundWorkTest {
     @Test
     void purgedFilesShrinkInSteps() throws IOException {
         try (SegmentAllocator allocator = allocator()) {
-            allocator.committed(SEGMENT_BYTES);
+            allocator.onCommit(SEGMENT_BYTES);
             doDueWork(allocator);
             addPurged(allocator, 3);
             for (long left = 3L * SEGMENT_BYTES; left > 0; left -= PurgedSegments.STEP_BYTES) {

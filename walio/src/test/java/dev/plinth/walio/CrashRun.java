@@ -459,7 +459,7 @@ public final class CrashRun {
         for (int payload = Math.max(0, room - 60); payload < room; payload++) {
             int entry = TestRecords.entry(term, lastIndex + 1, new byte[payload]).length;
             int record = 2 + 1 + 5 + 1 + Varint.size(entry) + entry;
-            if (Frame.WORD_BYTES + record + Frame.padding(record) == room) {
+            if (Frame.WORD_BYTES + record + Frame.paddingFor(record) == room) {
                 return payload;
             }
         }

@@ -31,7 +31,7 @@ final class FillPaceTest {
         pace.begin(0);
         while (position < SEGMENT_BYTES * 5 / 8) {
             var _ = commit(pace, 400_000);
-            for (int i = 0; i < FillPace.SMALL_COMMITS_AFTER_FLOOD; i++) {
+            for (int i = 0; i < FillPace.SMALL_COMMITS_TO_END_FLOOD; i++) {
                 var _ = commit(pace, 4096);
             }
         }

@@ -154,18 +154,19 @@ class FullDiskTest {
     void failedAttemptDoesNotFreeTheNameOfTheTakenSegment() throws IOException {
         disk.createDirectory(WAL, Disk.OWNER_DIRECTORY);
         WritePathChoice choice =
-                WritePathChoice.make(disk, clock, WAL, options, WritePathChoice.CREATE_LIMIT_NANOS);
+                WritePathChoice.choose(
+                        disk, clock, WAL, options, WritePathChoice.CREATE_LIMIT_NANOS);
         // Its filler thread never starts. This test does its work.
         try (SegmentAllocator allocator = new SegmentAllocator(disk, clock, WAL, options, choice)) {
             prepareNext(allocator);
-            SegmentAllocator.Prepared taken = allocator.take();
+            SegmentAllocator.PreparedSegment taken = allocator.take();
             disk.faults().capacity(SEGMENT_BYTES);
             assertThat(allocator.step()).isTrue();
             assertThat(allocator.isOutOfSpace()).isTrue();
             disk.faults().capacity(Long.MAX_VALUE);
             clock.advance(allocator.idleNanosMax());
             prepareNext(allocator);
-            SegmentAllocator.Prepared next = allocator.take();
+            SegmentAllocator.PreparedSegment next = allocator.take();
             assertThat(next.path()).isNotEqualTo(taken.path());
             next.file().close();
             taken.file().close();

@@ -95,9 +95,9 @@ final class HostileLog {
 
     private static void decode(MemorySegment data) {
         try {
-            RecordCodec.entry(data, 0);
-            RecordCodec.state(data);
-            RecordCodec.snapshot(data);
+            RecordCodec.decodeEntry(data, 0);
+            RecordCodec.decodeState(data);
+            RecordCodec.decodeSnapshotMark(data);
         } catch (MalformedMessageException e) {
             // Correctly rejected.
         }

@@ -76,7 +76,7 @@ public final class LogFuzzer {
             switch (kind) {
                 case RAW_BYTES -> {
                     bytes.writeBytes(content);
-                    bytes.writeBytes(new byte[Frame.padding(content.length)]);
+                    bytes.writeBytes(new byte[Frame.paddingFor(content.length)]);
                 }
                 case CUT -> {
                     endSegment();
@@ -99,7 +99,7 @@ public final class LogFuzzer {
 
         private void endFrame() {
             bytes.writeBytes(
-                    frame.memory().asSlice(0, frame.tail()).toArray(ValueLayout.JAVA_BYTE));
+                    frame.content().asSlice(0, frame.usedBytes()).toArray(ValueLayout.JAVA_BYTE));
             frame.clear();
         }
 

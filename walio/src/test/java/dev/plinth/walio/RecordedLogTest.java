@@ -99,7 +99,9 @@ class RecordedLogTest {
         private void finishSegment() {
             if (!names.isEmpty()) {
                 contents.add(
-                        buffer.memory().asSlice(0, buffer.tail()).toArray(ValueLayout.JAVA_BYTE));
+                        buffer.content()
+                                .asSlice(0, buffer.usedBytes())
+                                .toArray(ValueLayout.JAVA_BYTE));
                 buffer.clear();
             }
         }

@@ -33,13 +33,14 @@ class WritePathChoiceTest {
     }
 
     private WritePathChoice choose() throws IOException {
-        return WritePathChoice.make(disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
+        return WritePathChoice.choose(
+                disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
     }
 
     @Test
     void configuredPathIsNotMeasured() throws IOException {
         WritePathChoice choice =
-                WritePathChoice.make(
+                WritePathChoice.choose(
                         disk,
                         clock,
                         WAL,
@@ -173,7 +174,7 @@ class WritePathChoiceTest {
     @Test
     void everyPathWorksOnTheRealDisk(@TempDir Path directory) throws IOException {
         WritePathChoice choice =
-                WritePathChoice.make(
+                WritePathChoice.choose(
                         new LinuxDisk(),
                         new SystemClock(),
                         directory,

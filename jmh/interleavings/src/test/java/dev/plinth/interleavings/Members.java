@@ -234,7 +234,7 @@ final class Members implements AutoCloseable {
             IncomingDatabase incoming =
                     Objects.requireNonNull(to.received).begin(announced.metadata());
             incoming.write(ByteBuffer.wrap(database.toByteArray()));
-            var _ = incoming.keep(announced);
+            var _ = incoming.persist(announced);
             to.inbox().receive(List.of(whole), () -> {});
             to.hasSnapshotArrived = true;
         } catch (IOException e) {

@@ -33,7 +33,7 @@ public class ReaderRegistryStress {
         int slot = readers.claim(state);
         while (state != published) {
             state = published;
-            readers.set(slot, state);
+            readers.setTxid(slot, state);
         }
         result.r1 = state;
     }
@@ -42,7 +42,7 @@ public class ReaderRegistryStress {
     @Actor
     public void writer(JJ_Result result) {
         published = 2;
-        long[] seen = readers.snapshots();
+        long[] seen = readers.txidsInUse();
         result.r2 = seen.length == 0 ? NONE : seen[0];
     }
 }

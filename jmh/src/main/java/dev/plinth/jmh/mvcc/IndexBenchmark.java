@@ -34,7 +34,7 @@ import org.openjdk.jmh.annotations.Warmup;
 @Warmup(iterations = 3, time = 2)
 @Measurement(iterations = 5, time = 2)
 public class IndexBenchmark {
-    private static final int SCANNED = 100;
+    private static final int KEYS_PER_SCAN = 100;
     private static final byte[] NO_END = {};
 
     @Param("1000000")
@@ -45,82 +45,83 @@ public class IndexBenchmark {
     private Epochs epochs;
     private KeyIndex index;
     private IndexReader reader;
-    private byte[][] names;
+    private byte[][] initialKeys;
     private long revision = 1;
 
     /** The root node of the newest published state of the index. */
     private int root;
 
-    private int inserted;
+    private int insertedKeys;
 
     @Setup
     public void fill() {
         epochs = new Epochs();
         index = new KeyIndex(epochs);
-        names = new byte[keys][];
+        initialKeys = new byte[keys][];
         for (int i = 0; i < keys; i++) {
-            names[i] = name(random.nextInt(Integer.MAX_VALUE), i);
-            put(names[i]);
+            initialKeys[i] = podKey(random.nextInt(Integer.MAX_VALUE), i);
+            put(initialKeys[i]);
         }
         reader = index.newReader();
     }
 
-    private static byte[] name(int group, int i) {
+    private static byte[] podKey(int group, int i) {
         return "/registry/pods/ns-%05d/pod-%07d".formatted(group % 2000, i).getBytes(US_ASCII);
     }
 
     private void put(byte[] key) {
         index.put(key, ++revision, /* sub= */ 0, state);
         root = index.publish();
-        // Begin a new epoch of readers, so that the index can reuse the nodes that it has replaced.
-        index.published(epochs.advance());
+        // The index reuses a replaced node only when no reader of its epoch (generation) is left,
+        // so begin a new epoch.
+        index.retireReplacedNodes(epochs.advance());
     }
 
     @TearDown
     public void report() {
         System.out.printf(
                 "%n%,d keys: %.1f bytes used and %.1f reserved for each%n",
-                keys + inserted,
-                (double) index.usedBytes() / (keys + inserted),
-                (double) index.memoryBytes() / (keys + inserted));
+                keys + insertedKeys,
+                (double) index.usedBytes() / (keys + insertedKeys),
+                (double) index.reservedBytes() / (keys + insertedKeys));
         index.close();
     }
 
-    private byte[] anyKey() {
-        return names[random.nextInt(keys)];
+    private byte[] randomKey() {
+        return initialKeys[random.nextInt(keys)];
     }
 
     /** Looks up the current state of a key. */
     @Benchmark
     public boolean get() {
-        return reader.find(root, anyKey(), /* atRevision= */ Long.MAX_VALUE, state);
+        return reader.find(root, randomKey(), /* atRevision= */ Long.MAX_VALUE, state);
     }
 
     /** Counts the keys from a random one to the end. */
     @Benchmark
     public long count() {
-        return reader.countNewest(root, anyKey(), NO_END);
+        return reader.countNewest(root, randomKey(), NO_END);
     }
 
     /** Scans a hundred keys. */
     @Benchmark
     public int scan() {
-        int[] left = {SCANNED};
-        reader.scan(root, anyKey(), NO_END, revision, (_, _) -> --left[0] > 0);
+        int[] left = {KEYS_PER_SCAN};
+        reader.scan(root, randomKey(), NO_END, revision, (_, _) -> --left[0] > 0);
         return left[0];
     }
 
     /** Adds a revision to an existing key. */
     @Benchmark
     public long overwrite() {
-        put(anyKey());
+        put(randomKey());
         return revision;
     }
 
     /** Adds a new key. */
     @Benchmark
     public long insert() {
-        put(name(random.nextInt(Integer.MAX_VALUE), keys + inserted++));
+        put(podKey(random.nextInt(Integer.MAX_VALUE), keys + insertedKeys++));
         return revision;
     }
 }

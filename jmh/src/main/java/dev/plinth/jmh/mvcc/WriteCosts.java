@@ -85,9 +85,9 @@ public final class WriteCosts {
     /** Runs the measurement. The only argument is a directory on the disk to measure. */
     public static void main(String[] arguments) throws IOException {
         if (arguments.length != 1 || !Files.isDirectory(Path.of(arguments[0]))) {
-            boolean isAsked = List.of(arguments).contains("--help");
-            (isAsked ? System.out : System.err).print(HELP);
-            System.exit(isAsked ? 0 : 2);
+            boolean wantsHelp = List.of(arguments).contains("--help");
+            (wantsHelp ? System.out : System.err).print(HELP);
+            System.exit(wantsHelp ? 0 : 2);
         }
         Path folder = Files.createTempDirectory(Path.of(arguments[0]), "costs");
         try (Backend backend =
@@ -114,10 +114,10 @@ public final class WriteCosts {
                 put(kind, key, new Costs());
             }
         }
-        var _ = round(WARM_UP_MINUTES, folder);
+        var _ = runRound(WARM_UP_MINUTES, folder);
         List<Costs> rounds = new ArrayList<>();
         while (rounds.size() < ROUNDS) {
-            rounds.add(round(MINUTES_PER_ROUND, folder));
+            rounds.add(runRound(MINUTES_PER_ROUND, folder));
         }
         System.out.println("| per put | median | range |\n|---|---|---|");
         print("flushes, CPU microseconds", rounds, costs -> costs.flushNanos / 1e3);
@@ -127,9 +127,9 @@ public final class WriteCosts {
         System.out.printf(Locale.ROOT, "%nThe file has %.0f MB.%n", backend.sizeBytes() / 1e6);
     }
 
-    private Costs round(int minutes, Path folder) throws IOException {
+    private Costs runRound(int minutes, Path folder) throws IOException {
         Costs costs = new Costs();
-        double bytesBefore = deviceBytes(folder);
+        double bytesBefore = deviceWrittenBytes(folder);
         for (int minute = 0; minute < minutes; minute++) {
             long revision = Math.max(1, store.currentRevision() - PUTS_PER_MINUTE);
             CompletableFuture<Void> compaction = store.compact(revision).toCompletableFuture();
@@ -142,7 +142,7 @@ public final class WriteCosts {
                 throw new IllegalStateException("the compaction to " + revision + " is not done");
             }
         }
-        costs.deviceBytes = deviceBytes(folder) - bytesBefore;
+        costs.deviceBytes = deviceWrittenBytes(folder) - bytesBefore;
         return costs;
     }
 
@@ -163,16 +163,16 @@ public final class WriteCosts {
         costs.flushNanos += cpuNanosOfStep(committer.doFlushes(now));
         costs.checkpointNanos +=
                 cpuNanosOfStep(committer.doCheckpoints(now) + committer.doWriteBehind());
-        // This includes saving the index, which the same thread does in a member.
+        // This includes saving the key index, which is also the compactor's job in a member.
         costs.compactionNanos += cpuNanosOfStep(store.compactor().doWork(now));
     }
 
     /**
-     * Returns the CPU time of the step that has just run, and has returned {@code work}. If that is
-     * 0, this returns 0 without reading the clock, which is slow.
+     * Returns the CPU time of the step that has just run. If the step did no work, returns 0
+     * without reading the clock, which is slow.
      */
-    private long cpuNanosOfStep(int work) {
-        if (work == 0) {
+    private long cpuNanosOfStep(int workCount) {
+        if (workCount == 0) {
             return 0;
         }
         long before = lastCpuNanos;
@@ -184,7 +184,7 @@ public final class WriteCosts {
      * Returns how many bytes the folder's device has written so far; NaN if it is not a block
      * device.
      */
-    private static double deviceBytes(Path folder) throws IOException {
+    private static double deviceWrittenBytes(Path folder) throws IOException {
         long device = (Long) Files.getAttribute(folder, "unix:dev");
         // Linux splits a device number in this way.
         long major = (device >>> 8) & 0xfff;
@@ -205,10 +205,10 @@ public final class WriteCosts {
                         .map(each -> each / (MINUTES_PER_ROUND * PUTS_PER_MINUTE))
                         .sorted()
                         .toArray();
-        String number = perPut[0] < 100 ? "%.2f" : "%,.0f";
+        String numberFormat = perPut[0] < 100 ? "%.2f" : "%,.0f";
         System.out.printf(
                 Locale.ROOT,
-                "| %s | " + number + " | " + number + " to " + number + " |%n",
+                "| %s | " + numberFormat + " | " + numberFormat + " to " + numberFormat + " |%n",
                 name,
                 perPut[ROUNDS / 2],
                 perPut[0],

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** Creates folders for a benchmark's files on the disk to measure. */
+/** Creates and deletes folders for a benchmark's files on the disk to measure. */
 public final class BenchFolder {
     private BenchFolder() {}
 

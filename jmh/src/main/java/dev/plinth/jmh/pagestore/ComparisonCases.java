@@ -10,22 +10,22 @@ import java.util.function.IntFunction;
 
 /**
  * Runs the benchmark cases of {@link StoreComparison}. Each store is a process that takes text
- * commands. {@link Content} builds the commands for puts and deletes, and tracks what the stores
- * must contain. In each round of a case, the stores take turns, so that changes in the machine's
- * speed affect all of them. Round 0 warms up compilers and caches, and does not count.
+ * commands. {@link ExpectedContent} builds the commands for puts and deletes, and tracks what the
+ * stores must contain. In each round of a case, the stores take turns, so that changes in the
+ * machine's speed affect all of them. Round 0 warms up compilers and caches, and does not count.
  *
- * <p>All stores get the same writes. In the cases that change a filled store, each round takes
- * other records than the earlier rounds. The fractions of the records that the cases use are chosen
- * for the present value of {@link #ROUNDS}. Each read is checked, and a scan checks the whole
- * content after writes.
+ * <p>All stores get the same writes. In the cases that change a filled store, each round uses
+ * records that the earlier rounds have not used. If you raise {@link #ROUNDS}, check that there are
+ * still enough records for that. Each read is checked, and a scan checks the whole content after
+ * writes.
  */
 final class ComparisonCases {
     static final int ROUNDS = 3;
 
     private static final int SMALL_VALUE_BYTES = 100;
     private static final int LARGE_VALUE_BYTES = 4096;
-    private static final int BATCH = 1000;
-    private static final int SETUP_BATCH_MAX = 100_000;
+    private static final int WRITES_PER_COMMIT = 1000;
+    private static final int SETUP_WRITES_PER_COMMIT_MAX = 100_000;
 
     // Different shuffles, so that no case visits the records in the order in which they were put.
     private static final int LOAD_ORDER = 1;
@@ -33,7 +33,7 @@ final class ComparisonCases {
     private static final int CHANGE_ORDER = 3;
 
     /** One store's part of a round. Returns records per second. */
-    private interface Turn {
+    private interface StoreRound {
         double run(StoreProcess store, int round) throws IOException;
     }
 
@@ -41,36 +41,36 @@ final class ComparisonCases {
      * One command of a read case, which starts at the record at position {@code from}. Returns the
      * nanoseconds that it took.
      */
-    private interface Piece {
+    private interface TimedRead {
         long run(StoreProcess store, long from) throws IOException;
     }
 
     private final List<StoreProcess> stores;
-    private final int count;
-    private final long readNanos;
+    private final int recordCount;
+    private final long readNanosPerRound;
     private final ComparisonTable table;
     private final long startNanos = System.nanoTime();
 
     /**
      * Prepares the cases.
      *
-     * @param count how many records the large store has
-     * @param readNanos how long each store reads in a round
+     * @param recordCount how many records the large store has
+     * @param readNanosPerRound how long each store reads in a round
      */
-    ComparisonCases(List<StoreProcess> stores, int count, long readNanos) {
+    ComparisonCases(List<StoreProcess> stores, int recordCount, long readNanosPerRound) {
         this.stores = stores;
-        this.count = count;
-        this.readNanos = readNanos;
+        this.recordCount = recordCount;
+        this.readNanosPerRound = readNanosPerRound;
         this.table = new ComparisonTable(stores);
     }
 
     ComparisonTable run() throws IOException {
         warmUp();
-        Content content = fill();
-        readCases(content);
-        changeCases(content);
-        measureLoad(count / 10, SMALL_VALUE_BYTES, /* nameSuffix= */ "");
-        measureLoad(count / 50, LARGE_VALUE_BYTES, " of 4 KiB");
+        ExpectedContent content = fill();
+        measureReadCases(content);
+        measureChangeCases(content);
+        measureLoad(recordCount / 10, SMALL_VALUE_BYTES, /* nameSuffix= */ "");
+        measureLoad(recordCount / 50, LARGE_VALUE_BYTES, " of 4 KiB");
         measureSequentialSize();
         progress("done");
         return table;
@@ -82,59 +82,66 @@ final class ComparisonCases {
      */
     private void warmUp() throws IOException {
         progress("warming up");
-        Content content = new Content(count / 100, SMALL_VALUE_BYTES);
+        ExpectedContent content = new ExpectedContent(recordCount / 100, SMALL_VALUE_BYTES);
         runOnAll("open");
-        for (int batch : List.of(BATCH, 10, 10, BATCH)) {
-            runOnAll(content.put(LOAD_ORDER, 0, content.count(), batch));
-            runOnAll(content.delete(CHANGE_ORDER, 0, content.count() * 3 / 4, batch));
+        for (int batch : List.of(WRITES_PER_COMMIT, 10, 10, WRITES_PER_COMMIT)) {
+            runOnAll(content.putCommand(LOAD_ORDER, 0, content.count(), batch));
+            runOnAll(content.deleteCommand(CHANGE_ORDER, 0, content.count() * 3 / 4, batch));
         }
-        check(content);
+        checkContent(content);
         closeAndClear();
     }
 
     /**
-     * Puts all records in random order. Large transactions save time. But after the first, each is
-     * at most as large as the store so far, because bbolt splits pages only when it commits, and is
-     * slow in overfull ones.
+     * Puts all records in random order. Large transactions save time, but bbolt splits pages only
+     * when it commits, and is slow while they are overfull. So each transaction after the first at
+     * most doubles the number of records.
      */
-    private Content fill() throws IOException {
+    private ExpectedContent fill() throws IOException {
         progress("filling the stores");
-        Content content = new Content(count, SMALL_VALUE_BYTES);
+        ExpectedContent content = new ExpectedContent(recordCount, SMALL_VALUE_BYTES);
         runOnAll("open");
-        for (int from = 0; from < count; ) {
-            int to = Math.min(count, from + Math.clamp(from, BATCH, SETUP_BATCH_MAX));
-            runOnAll(content.put(LOAD_ORDER, from, to, /* batch= */ to - from));
+        for (int from = 0; from < recordCount; ) {
+            int to =
+                    Math.min(
+                            recordCount,
+                            from
+                                    + Math.clamp(
+                                            from, WRITES_PER_COMMIT, SETUP_WRITES_PER_COMMIT_MAX));
+            runOnAll(content.putCommand(LOAD_ORDER, from, to, /* batch= */ to - from));
             from = to;
         }
         reopen("open", content);
         return content;
     }
 
-    private void readCases(Content content) throws IOException {
+    private void measureReadCases(ExpectedContent content) throws IOException {
         long checksum = content.checksumOfScan();
-        measureReads("scan", count, (store, _) -> store.read("scan", checksum));
+        measureReads("scan", recordCount, (store, _) -> store.runCheckedRead("scan", checksum));
         measureGets("random get", "get", content);
         measureGets("random get, two threads", "get-twice", content);
         measureGets("get in its own transaction, at best", "get-each", content);
         measureGets("get in its own transaction, as the manual shows it", "copy-each", content);
     }
 
-    private void measureGets(String name, String command, Content content) throws IOException {
-        int gets = count / 20;
+    private void measureGets(String name, String command, ExpectedContent content)
+            throws IOException {
+        int gets = recordCount / 20;
         measureReads(
                 name,
                 gets,
                 (store, from) ->
-                        store.read(
+                        store.runCheckedRead(
                                 content.command(command, GET_ORDER, from, from + gets, gets),
                                 content.checksumOfGets(GET_ORDER, from, from + gets)));
     }
 
     /**
-     * Measures a case of reads. Each store cycles through the records, {@code records} at a time,
-     * until the round's time is over.
+     * Measures a case of reads. Each store cycles through the records until the round's time is
+     * over.
      */
-    private void measureReads(String name, int records, Piece piece) throws IOException {
+    private void measureReads(String name, int recordsPerCommand, TimedRead timedRead)
+            throws IOException {
         Map<StoreProcess, Long> positions = new HashMap<>();
         measure(
                 name,
@@ -144,8 +151,14 @@ final class ComparisonCases {
                     long nanos = 0;
                     // The warm-up round takes twice as long. Positions wrap around after the last
                     // whole group of records.
-                    for (; nanos < (round == 0 ? 2 : 1) * readNanos; done += records) {
-                        nanos += piece.run(store, (first + done) % (count - count % records));
+                    for (;
+                            nanos < (round == 0 ? 2 : 1) * readNanosPerRound;
+                            done += recordsPerCommand) {
+                        nanos +=
+                                timedRead.run(
+                                        store,
+                                        (first + done)
+                                                % (recordCount - recordCount % recordsPerCommand));
                     }
                     positions.put(store, first + done);
                     return done * 1e9 / nanos;
@@ -156,49 +169,51 @@ final class ComparisonCases {
      * Measures deletes, durable commits, and overwrites after a long reader. The durable commits
      * put back some of the deleted records, so their keys are new.
      */
-    private void changeCases(Content content) throws IOException {
-        int deletes = count / 40;
+    private void measureChangeCases(ExpectedContent content) throws IOException {
+        int deletes = recordCount / 40;
         measureWrites(
                 "random delete",
                 deletes,
                 content,
-                from -> content.delete(CHANGE_ORDER, from, from + deletes, BATCH));
+                from ->
+                        content.deleteCommand(
+                                CHANGE_ORDER, from, from + deletes, WRITES_PER_COMMIT));
 
         reopen("open-durable", content);
         content.changeValues(); // later puts write other values, so that a lost put shows
-        int singles = count / 1000;
+        int singlePuts = recordCount / 1000;
         measureWrites(
                 "durable commits of one put",
-                singles,
+                singlePuts,
                 content,
-                from -> content.put(CHANGE_ORDER, from, from + singles, /* batch= */ 1));
-        int puts = count / 100;
+                from -> content.putCommand(CHANGE_ORDER, from, from + singlePuts, /* batch= */ 1));
+        int puts = recordCount / 100;
         // The first position that the previous case, with its warm-up round, has not used.
-        int afterSingles = (ROUNDS + 1) * singles;
+        int afterSinglePuts = (ROUNDS + 1) * singlePuts;
         measureWrites(
                 "durable commits of 1,000 puts",
                 puts,
                 content,
-                from -> putCommand(content, afterSingles + from, puts, BATCH));
+                from -> putCommand(content, afterSinglePuts + from, puts, WRITES_PER_COMMIT));
 
         // No page can be reused while the reader is open, so the free list is long afterwards.
         reopen("open", content);
         int afterDeletes = (ROUNDS + 1) * deletes;
         runOnAll("begin-reader");
-        runOnAll(putCommand(content, afterDeletes, 3 * count / 100, BATCH));
+        runOnAll(putCommand(content, afterDeletes, 3 * recordCount / 100, WRITES_PER_COMMIT));
         runOnAll("end-reader");
         runOnAll("settle");
-        int overwrites = count / 50;
+        int overwrites = recordCount / 50;
         measureWrites(
                 "overwrites after a long reader, 100 in a commit",
                 overwrites,
                 content,
-                from -> putCommand(content, count / 2 + from, overwrites, /* batch= */ 100));
+                from -> putCommand(content, recordCount / 2 + from, overwrites, /* batch= */ 100));
         closeAndClear();
     }
 
-    private static String putCommand(Content content, long from, int puts, int batch) {
-        return content.put(CHANGE_ORDER, from, from + puts, batch);
+    private static String putCommand(ExpectedContent content, long from, int puts, int batch) {
+        return content.putCommand(CHANGE_ORDER, from, from + puts, batch);
     }
 
     /**
@@ -206,15 +221,15 @@ final class ComparisonCases {
      * {@code command} returns a round's command, given the position of its first record.
      */
     private void measureWrites(
-            String name, int records, Content content, IntFunction<String> command)
+            String name, int records, ExpectedContent content, IntFunction<String> command)
             throws IOException {
         measure(name, (store, round) -> write(store, command.apply(round * records), records));
-        check(content);
+        checkContent(content);
     }
 
     /**
-     * Runs a command that writes, and returns records per second. "settle" then finishes the
-     * store's background writing, and is not timed.
+     * Runs a command that writes, and returns records per second. Afterwards, the command "settle"
+     * lets the store finish its background writing. That is not timed.
      */
     private static double write(StoreProcess store, String command, int records)
             throws IOException {
@@ -224,14 +239,14 @@ final class ComparisonCases {
     }
 
     private void measureLoad(int records, int valueBytes, String nameSuffix) throws IOException {
-        Content content = new Content(records, valueBytes);
-        String command = content.put(LOAD_ORDER, 0, records, BATCH);
+        ExpectedContent content = new ExpectedContent(records, valueBytes);
+        String command = content.putCommand(LOAD_ORDER, 0, records, WRITES_PER_COMMIT);
         measure(
                 String.format(Locale.ROOT, "random load of %,d values%s", records, nameSuffix),
                 (store, _) -> {
                     store.run("open");
                     double rate = write(store, command, records);
-                    store.read("scan", content.checksumOfScan());
+                    store.runCheckedRead("scan", content.checksumOfScan());
                     store.run("close");
                     store.clear();
                     return rate;
@@ -245,10 +260,10 @@ final class ComparisonCases {
     private void measureSequentialSize() throws IOException {
         String name = "file after a sequential load";
         progress(name);
-        Content content = new Content(count, SMALL_VALUE_BYTES);
+        ExpectedContent content = new ExpectedContent(recordCount, SMALL_VALUE_BYTES);
         runOnAll("open");
-        runOnAll(content.put(Records.ASCENDING, 0, count, BATCH));
-        check(content);
+        runOnAll(content.putCommand(Records.ASCENDING, 0, recordCount, WRITES_PER_COMMIT));
+        checkContent(content);
         runOnAll("close");
         Map<String, Double> sizes = new HashMap<>();
         for (StoreProcess store : stores) {
@@ -257,13 +272,13 @@ final class ComparisonCases {
         table.addSizes(name, sizes);
     }
 
-    private void measure(String name, Turn turn) throws IOException {
+    private void measure(String name, StoreRound storeRound) throws IOException {
         progress(name);
         Map<String, List<Double>> rates = new HashMap<>();
         for (int round = 0; round <= ROUNDS; round++) {
             for (int i = 0; i < stores.size(); i++) {
                 StoreProcess store = stores.get((round + i) % stores.size());
-                double rate = turn.run(store, round);
+                double rate = storeRound.run(store, round);
                 if (round > 0) {
                     rates.computeIfAbsent(store.name(), _ -> new ArrayList<>()).add(rate);
                 }
@@ -279,11 +294,11 @@ final class ComparisonCases {
      * Closes all stores, opens them with this command, and checks their content. The check's scan
      * also brings all records into each store's memory.
      */
-    private void reopen(String command, Content content) throws IOException {
+    private void reopen(String command, ExpectedContent content) throws IOException {
         runOnAll("settle");
         runOnAll("close");
         runOnAll(command);
-        check(content);
+        checkContent(content);
     }
 
     private void closeAndClear() throws IOException {
@@ -293,10 +308,10 @@ final class ComparisonCases {
         }
     }
 
-    private void check(Content content) throws IOException {
+    private void checkContent(ExpectedContent content) throws IOException {
         long checksum = content.checksumOfScan();
         for (StoreProcess store : stores) {
-            store.read("scan", checksum);
+            store.runCheckedRead("scan", checksum);
         }
     }
 

@@ -11,13 +11,13 @@ import java.util.Objects;
 final class ComparisonTable {
     /** The figures of one case by store: records per second, or bytes. */
     private record Row(String name, boolean isSize, Map<String, Double> figures) {
-        double of(String store) {
+        double figureOf(String store) {
             return Objects.requireNonNull(figures.get(store));
         }
 
         /** Compares Plinth with a store. The ratio is above 1 if Plinth is faster or smaller. */
         double ratioTo(String store) {
-            double ratio = of(Stores.PLINTH) / of(store);
+            double ratio = figureOf(Stores.PLINTH) / figureOf(store);
             return isSize ? 1 / ratio : ratio;
         }
     }
@@ -46,9 +46,11 @@ final class ComparisonTable {
         for (Row row : rows) {
             text.append("| ").append(row.name);
             for (String store : stores) {
-                text.append(" | ").append(number(row.of(store) / (row.isSize ? 1e6 : 1e3)));
+                text.append(" | ")
+                        .append(formatNumber(row.figureOf(store) / (row.isSize ? 1e6 : 1e3)));
             }
-            text.append(hasRatio ? " | " + number(row.ratioTo(Stores.LMDB)) : "").append(" |\n");
+            text.append(hasRatio ? " | " + formatNumber(row.ratioTo(Stores.LMDB)) : "")
+                    .append(" |\n");
         }
         if (stores.contains(Stores.PLINTH)) {
             text.append(losses(stores));
@@ -65,7 +67,7 @@ final class ComparisonTable {
             List<String> ahead =
                     stores.stream()
                             .filter(store -> row.ratioTo(store) < 1)
-                            .map(store -> store + " (" + number(row.ratioTo(store)) + ")")
+                            .map(store -> store + " (" + formatNumber(row.ratioTo(store)) + ")")
                             .toList();
             if (!ahead.isEmpty()) {
                 list.append("- " + row.name + ": " + String.join(", ", ahead) + "\n");
@@ -74,7 +76,7 @@ final class ComparisonTable {
         return list.isEmpty() ? "" : "\nPlinth loses these cases, with these ratios:\n\n" + list;
     }
 
-    private static String number(double value) {
+    private static String formatNumber(double value) {
         return String.format(
                 Locale.ROOT, value >= 100 ? "%,.0f" : value >= 10 ? "%.1f" : "%.2f", value);
     }

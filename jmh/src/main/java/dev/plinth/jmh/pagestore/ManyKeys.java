@@ -54,7 +54,7 @@ public final class ManyKeys {
                     // run.
                     bucket.setSequence(keys);
                     for (int i = 0; i < 100_000 && next[0] < keys; i++) {
-                        SampleData.key(next[0]++, key);
+                        SampleData.writeKey(next[0]++, key);
                         bucket.put(key, value);
                     }
                 });
@@ -88,7 +88,7 @@ public final class ManyKeys {
         int gets = 100_000;
         for (int i = 0; i < gets; i++) {
             // Write a pseudo-random existing key into the array.
-            SampleData.key(Long.remainderUnsigned(SampleData.mix(i), bucket.sequence()), key);
+            SampleData.writeKey(Long.remainderUnsigned(SampleData.mix(i), bucket.sequence()), key);
             if (!bucket.get(key, view)) {
                 throw new IllegalStateException("a key is missing");
             }

@@ -64,7 +64,7 @@ final class MvStore implements Store {
     }
 
     @Override
-    public long getTogether(Records records, long from, long to) {
+    public long getInOneTransaction(Records records, long from, long to) {
         MVStore.TxCounter version = store.registerVersionUsage();
         try {
             return getEach(records, from, to);
@@ -97,7 +97,7 @@ final class MvStore implements Store {
         while (cursor.hasNext()) {
             long number = Records.numberOf(cursor.next());
             byte[] value = cursor.getValue();
-            checksum = Records.chain(checksum, number, Records.digest(value, value.length));
+            checksum = Records.addToChecksum(checksum, number, Records.digest(value, value.length));
         }
         return checksum;
     }
@@ -109,7 +109,7 @@ final class MvStore implements Store {
     }
 
     @Override
-    public void settle() {
+    public void finishWrites() {
         store.sync();
     }
 

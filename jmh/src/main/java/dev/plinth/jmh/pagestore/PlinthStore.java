@@ -53,13 +53,13 @@ final class PlinthStore implements Store {
 
     /** Gets all records in one transaction, and returns the sum of their digests. */
     @Override
-    public long getTogether(Records records, long from, long to) {
+    public long getInOneTransaction(Records records, long from, long to) {
         ByteView value = new ByteView();
         long sum = 0;
         try (ReadTransaction transaction = database.beginRead()) {
             Bucket bucket = bucket(transaction);
             for (long i = from; i < to; i++) {
-                sum += get(bucket, records.key(i), value);
+                sum += getDigest(bucket, records.key(i), value);
             }
         }
         return sum;
@@ -71,7 +71,7 @@ final class PlinthStore implements Store {
         long sum = 0;
         for (long i = from; i < to; i++) {
             try (ReadTransaction transaction = database.beginRead()) {
-                sum += get(bucket(transaction), records.key(i), value);
+                sum += getDigest(bucket(transaction), records.key(i), value);
             }
         }
         return sum;
@@ -100,7 +100,7 @@ final class PlinthStore implements Store {
                 cursor.key(key);
                 cursor.value(value);
                 checksum =
-                        Records.chain(
+                        Records.addToChecksum(
                                 checksum,
                                 key.getLongBigEndian(Records.NUMBER_OFFSET),
                                 digest(value));
@@ -113,7 +113,7 @@ final class PlinthStore implements Store {
         return Objects.requireNonNull(transaction.bucket(BUCKET));
     }
 
-    private static long get(Bucket bucket, byte[] key, ByteView value) {
+    private static long getDigest(Bucket bucket, byte[] key, ByteView value) {
         if (!bucket.get(key, value)) {
             throw new IllegalStateException("record " + Records.numberOf(key) + " is missing");
         }
@@ -135,7 +135,7 @@ final class PlinthStore implements Store {
     }
 
     @Override
-    public void settle() {
+    public void finishWrites() {
         database.sync();
     }
 

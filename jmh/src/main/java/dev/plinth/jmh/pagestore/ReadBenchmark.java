@@ -34,9 +34,9 @@ import org.openjdk.jmh.annotations.Warmup;
 @Measurement(iterations = 5, time = 1)
 @SuppressWarnings("NullAway.Init") // JMH sets the parameters and calls the set-up.
 public class ReadBenchmark {
-    private static final int SCANNED = 1000;
+    private static final int KEYS_PER_SCAN = 1000;
 
-    private Path home;
+    private Path folder;
     private SampleDatabase store;
     private ReadTransaction transaction;
     private Bucket bucket;
@@ -45,15 +45,14 @@ public class ReadBenchmark {
     private final byte[] key = new byte[SampleData.KEY_BYTES];
 
     /**
-     * Counts the operations. Each derives a pseudo-random key from it, and writes that into {@link
-     * #key}.
+     * Each operation derives a pseudo-random key from this count, and writes it into {@link #key}.
      */
-    private long number;
+    private long operationCount;
 
     @Setup
     public void fill() throws IOException {
-        home = BenchFolder.create("read");
-        store = new SampleDatabase(home);
+        folder = BenchFolder.create("read");
+        store = new SampleDatabase(folder);
         store.reopen(/* durable= */ false);
         store.fill(new byte[SampleData.VALUE_BYTES]);
         transaction = store.database().beginRead();
@@ -65,29 +64,29 @@ public class ReadBenchmark {
     public void delete() throws IOException {
         transaction.close();
         store.close();
-        BenchFolder.delete(home);
+        BenchFolder.delete(folder);
     }
 
     @Benchmark
     public int get() {
-        SampleData.key(SampleData.randomKeyNumber(number++), key);
+        SampleData.writeKey(SampleData.randomKeyNumber(operationCount++), key);
         return bucket.get(key, view) ? view.length() : -1;
     }
 
     @Benchmark
     public int seek() {
-        SampleData.key(SampleData.randomKeyNumber(number++), key);
+        SampleData.writeKey(SampleData.randomKeyNumber(operationCount++), key);
         return cursor.seek(key) ? 1 : 0;
     }
 
     @Benchmark
-    @OperationsPerInvocation(SCANNED)
+    @OperationsPerInvocation(KEYS_PER_SCAN)
     public long scan() {
         // Start in the first half of the keys, so that there are enough to scan.
-        SampleData.key(SampleData.randomKeyNumber(number++) / 2, key);
+        SampleData.writeKey(SampleData.randomKeyNumber(operationCount++) / 2, key);
         long sum = 0;
         boolean more = cursor.seek(key);
-        for (int i = 0; i < SCANNED && more; i++) {
+        for (int i = 0; i < KEYS_PER_SCAN && more; i++) {
             cursor.value(view);
             sum += view.length();
             more = cursor.next();
@@ -101,7 +100,7 @@ public class ReadBenchmark {
      */
     @Benchmark
     public long transactionWithSlice() {
-        SampleData.key(SampleData.randomKeyNumber(number++), key);
+        SampleData.writeKey(SampleData.randomKeyNumber(operationCount++), key);
         return store.database()
                 .view(reader ->
                         Objects.requireNonNull(

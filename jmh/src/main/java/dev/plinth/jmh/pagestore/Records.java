@@ -54,7 +54,7 @@ final class Records {
     }
 
     /** The number of the record at a position below the count. */
-    long number(long position) {
+    long numberAt(long position) {
         long number = position;
         if (order == ASCENDING) {
             return number;
@@ -72,7 +72,7 @@ final class Records {
 
     /** The key at a position, in an array that the next call reuses. */
     byte[] key(long position) {
-        long number = number(position);
+        long number = numberAt(position);
         LONG.set(key, NUMBER_OFFSET, number);
         LONG.set(key, NUMBER_OFFSET + Long.BYTES, ~number);
         return key;
@@ -97,8 +97,11 @@ final class Records {
         return (long) LONG.get(value, 0) + length;
     }
 
-    /** Adds a record to the checksum of a scan, which also depends on the order. */
-    static long chain(long checksum, long number, long valueDigest) {
+    /**
+     * Adds a record to the checksum of a scan. The checksum changes if records are visited out of
+     * sequence.
+     */
+    static long addToChecksum(long checksum, long number, long valueDigest) {
         return 31 * checksum + number + valueDigest;
     }
 }

@@ -91,10 +91,10 @@ final class RocksStore implements Store {
     }
 
     @Override
-    public long getTogether(Records records, long from, long to) {
+    public long getInOneTransaction(Records records, long from, long to) {
         Snapshot snapshot = database.getSnapshot();
-        try (ReadOptions reading = new ReadOptions()) {
-            return unchecked(() -> get(reading.setSnapshot(snapshot), records, from, to));
+        try (ReadOptions readOptions = new ReadOptions()) {
+            return unchecked(() -> get(readOptions.setSnapshot(snapshot), records, from, to));
         } finally {
             database.releaseSnapshot(snapshot);
         }
@@ -103,19 +103,19 @@ final class RocksStore implements Store {
     /** Uses no snapshot, because a single get is atomic by itself. */
     @Override
     public long getEach(Records records, long from, long to) {
-        try (ReadOptions reading = new ReadOptions()) {
-            return unchecked(() -> get(reading, records, from, to));
+        try (ReadOptions readOptions = new ReadOptions()) {
+            return unchecked(() -> get(readOptions, records, from, to));
         }
     }
 
-    private long get(ReadOptions reading, Records records, long from, long to)
+    private long get(ReadOptions readOptions, Records records, long from, long to)
             throws RocksDBException {
         byte[] value = new byte[VALUE_BYTES_MAX];
         long sum = 0;
         for (long i = from; i < to; i++) {
-            int length = database.get(reading, records.key(i), value);
+            int length = database.get(readOptions, records.key(i), value);
             if (length == RocksDB.NOT_FOUND) {
-                throw new IllegalStateException("record " + records.number(i) + " is missing");
+                throw new IllegalStateException("record " + records.numberAt(i) + " is missing");
             }
             sum += Records.digest(value, length);
         }
@@ -144,7 +144,7 @@ final class RocksStore implements Store {
                 iterator.key(key);
                 int length = iterator.value(value);
                 checksum =
-                        Records.chain(
+                        Records.addToChecksum(
                                 checksum, Records.numberOf(key), Records.digest(value, length));
             }
         }
@@ -158,7 +158,7 @@ final class RocksStore implements Store {
     }
 
     @Override
-    public void settle() {
+    public void finishWrites() {
         try {
             database.syncWal();
             database.pauseBackgroundWork(); // waits for running flushes and compactions

@@ -31,24 +31,23 @@ final class SampleDatabase implements AutoCloseable {
     /** Puts a value under all keys. */
     void fill(byte[] value) {
         long[] next = {0};
-        while (next[0] < SampleData.KEYS) {
-            put(/* count= */ 10_000, /* fill= */ 0.9, () -> next[0]++, value);
+        while (next[0] < SampleData.KEY_COUNT) {
+            put(/* count= */ 10_000, /* fillFactor= */ 0.9, () -> next[0]++, value);
         }
     }
 
     /**
-     * Puts a value under {@code count} keys in one transaction. {@code keys} supplies their
-     * numbers.
+     * Puts a value under {@code count} keys in one transaction.
      *
-     * @param fill how full pages become when they are split, from 0 to 1
+     * @param fillFactor how full pages become when they are split, from 0 to 1
      */
-    void put(int count, double fill, LongSupplier keys, byte[] value) {
+    void put(int count, double fillFactor, LongSupplier keyNumbers, byte[] value) {
         byte[] key = new byte[SampleData.KEY_BYTES];
         database.update(transaction -> {
             Bucket bucket = transaction.createBucketIfMissing(BUCKET);
-            bucket.setFillPercent(fill);
+            bucket.setFillPercent(fillFactor);
             for (int i = 0; i < count; i++) {
-                SampleData.key(keys.getAsLong(), key);
+                SampleData.writeKey(keyNumbers.getAsLong(), key);
                 bucket.put(key, value);
             }
         });

@@ -29,8 +29,8 @@ import java.util.concurrent.locks.LockSupport;
  *   ShrinkMeasurement DIRECTORY [MEBIBYTES] [PAGES-PER-STEP] [READERS] [SCANS-PER-SECOND]
  * </pre>
  *
- * <p>SCANS-PER-SECOND is how often each reader scans 100 values. 0 means as often as possible, but
- * with few cores this measures how long the writer waits for a core.
+ * <p>SCANS-PER-SECOND is how often each reader scans 100 values. 0 means as often as possible. With
+ * 0 and few cores, the result mostly shows how long the writer waits for a core.
  */
 public final class ShrinkMeasurement {
     private static final byte[] BUCKET = "bench".getBytes(StandardCharsets.US_ASCII);
@@ -45,13 +45,13 @@ public final class ShrinkMeasurement {
      * How many commits are measured before the shrinking starts, for comparison. About as many
      * happen during it.
      */
-    private static final int UNDISTURBED_COMMITS = 10_000;
+    private static final int BASELINE_COMMITS = 10_000;
 
     private final Database database;
-    private final long keys;
+    private final long keyCount;
     private final byte[] value = new byte[VALUE_BYTES];
     private final OnlineShrink shrink;
-    private final CountDownLatch undisturbedCommitsLeft = new CountDownLatch(UNDISTURBED_COMMITS);
+    private final CountDownLatch baselineCommitsLeft = new CountDownLatch(BASELINE_COMMITS);
     private volatile boolean finished;
 
     /** For each commit, its time without syncs. */
@@ -64,7 +64,7 @@ public final class ShrinkMeasurement {
         this.database = database;
         this.shrink = new OnlineShrink(database);
         int keyAndOverheadBytes = 60;
-        this.keys = fileBytes / (VALUE_BYTES + keyAndOverheadBytes);
+        this.keyCount = fileBytes / (VALUE_BYTES + keyAndOverheadBytes);
     }
 
     /**
@@ -96,7 +96,7 @@ public final class ShrinkMeasurement {
     /** Writes all keys, and then deletes four fifths of them. */
     private void fill() {
         long[] next = {0};
-        while (next[0] < keys) {
+        while (next[0] < keyCount) {
             database.update(transaction -> {
                 Bucket bucket = transaction.createBucketIfMissing(BUCKET);
                 bucket.setFillPercent(0.9);
@@ -106,10 +106,10 @@ public final class ShrinkMeasurement {
             });
         }
         next[0] = 0;
-        while (next[0] < keys) {
+        while (next[0] < keyCount) {
             database.update(transaction -> {
                 Bucket bucket = Objects.requireNonNull(transaction.bucket(BUCKET));
-                for (int i = 0; i < 10_000 && next[0] < keys; i++, next[0]++) {
+                for (int i = 0; i < 10_000 && next[0] < keyCount; i++, next[0]++) {
                     if (next[0] / 16 % KEEP_ONE_IN != 0) {
                         bucket.delete(key(next[0]));
                     }
@@ -121,7 +121,7 @@ public final class ShrinkMeasurement {
 
     private static byte[] key(long number) {
         byte[] key = new byte[SampleData.KEY_BYTES];
-        SampleData.key(number, key);
+        SampleData.writeKey(number, key);
         return key;
     }
 
@@ -137,15 +137,15 @@ public final class ShrinkMeasurement {
         for (int i = 0; i < readerCount; i++) {
             readers[i] = Thread.ofPlatform().name("reader-" + i).start(() -> read(scansPerSecond));
         }
-        undisturbedCommitsLeft.await();
+        baselineCommitsLeft.await();
         long start = System.nanoTime();
         long steps = 0;
-        long longest = 0;
+        long longestStepNanos = 0;
         OnlineShrink.Step step;
         do {
             long begin = System.nanoTime();
             step = shrink.step(pagesPerStep);
-            longest = Math.max(longest, System.nanoTime() - begin);
+            longestStepNanos = Math.max(longestStepNanos, System.nanoTime() - begin);
             if (++steps % 500 == 0) {
                 System.out.printf("step %d: file %d MiB%n", steps, step.fileBytes() >> 20);
             }
@@ -162,14 +162,14 @@ public final class ShrinkMeasurement {
         double ratio = (double) fileBytes() / live;
         System.out.printf(
                 "after %.1f s, %d steps (longest %.1f ms): file %d MiB, live %d MiB, ratio %.2f%n",
-                nanos / 1e9, steps, longest / 1e6, fileBytes() >> 20, live >> 20, ratio);
+                nanos / 1e9, steps, longestStepNanos / 1e6, fileBytes() >> 20, live >> 20, ratio);
         report();
         return ratio;
     }
 
     private void report() {
-        report("before", 0, UNDISTURBED_COMMITS);
-        report("during", UNDISTURBED_COMMITS, commits);
+        report("before", 0, BASELINE_COMMITS);
+        report("during", BASELINE_COMMITS, commits);
         System.out.printf("%d reads%n", reads);
     }
 
@@ -192,10 +192,11 @@ public final class ShrinkMeasurement {
     private void write() {
         long number = 0;
         while (!finished) {
-            byte[] key = key(Long.remainderUnsigned(SampleData.mix(number++), keys));
+            byte[] key = key(Long.remainderUnsigned(SampleData.mix(number++), keyCount));
             long start = System.nanoTime();
-            // This will be the time of the commit's own syncs, plus the growth of the shrink's
-            // total sync time meanwhile. So it starts with that total negated.
+            // Add up the commit's own syncs and those that the shrink does meanwhile. The shrink
+            // only has a running total, so subtract that total now and add it again after the
+            // commit.
             long syncNanos = -shrink.syncNanos();
             try (WriteTransaction transaction = database.beginWrite()) {
                 Objects.requireNonNull(transaction.root().bucket(BUCKET)).put(key, value);
@@ -207,7 +208,7 @@ public final class ShrinkMeasurement {
             }
             syncNanos += shrink.syncNanos();
             nanosWithoutSyncs[commits++] = System.nanoTime() - start - syncNanos;
-            undisturbedCommitsLeft.countDown();
+            baselineCommitsLeft.countDown();
         }
     }
 
@@ -222,7 +223,7 @@ public final class ShrinkMeasurement {
             try (ReadTransaction transaction = database.beginRead()) {
                 Cursor cursor = Objects.requireNonNull(transaction.root().bucket(BUCKET)).cursor();
                 boolean more =
-                        cursor.seek(key(Long.remainderUnsigned(SampleData.mix(count), keys)));
+                        cursor.seek(key(Long.remainderUnsigned(SampleData.mix(count), keyCount)));
                 for (int i = 0; more && i < 100; i++) {
                     cursor.value(view);
                     count++;
@@ -245,7 +246,7 @@ public final class ShrinkMeasurement {
 
     private long liveBytes() {
         Stats stats = database.stats();
-        long dead = stats.freePages() + stats.pendingPages();
-        return stats.sizeBytes() - dead * database.pageSize();
+        long unusedPages = stats.freePages() + stats.pendingPages();
+        return stats.sizeBytes() - unusedPages * database.pageSize();
     }
 }

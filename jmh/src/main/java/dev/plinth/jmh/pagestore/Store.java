@@ -4,7 +4,7 @@ package dev.plinth.jmh.pagestore;
  * The operations that the store comparison measures on each key-value store that runs in a JVM.
  * They work on the records at positions {@code [from, to)} of a {@link Records} sequence. Gets
  * return the sum of the values' {@linkplain Records#digest digests}, and fail if a key is missing.
- * Two threads may call {@link #getTogether} at once.
+ * Two threads may call {@link #getInOneTransaction} at once.
  */
 interface Store extends AutoCloseable {
     /** Puts records in one transaction. */
@@ -14,7 +14,7 @@ interface Store extends AutoCloseable {
     void delete(Records records, long from, long to);
 
     /** Gets records in one transaction, in the fastest way. */
-    long getTogether(Records records, long from, long to);
+    long getInOneTransaction(Records records, long from, long to);
 
     /** Gets each record in its own transaction, in the fastest way. */
     long getEach(Records records, long from, long to);
@@ -23,7 +23,8 @@ interface Store extends AutoCloseable {
     long copyEach(Records records, long from, long to);
 
     /**
-     * Reads all keys and values in order, and returns their {@linkplain Records#chain checksum}.
+     * Reads all keys and values in order, and returns their {@linkplain Records#addToChecksum
+     * checksum}.
      */
     long scan();
 
@@ -31,7 +32,7 @@ interface Store extends AutoCloseable {
     Runnable beginReader();
 
     /** Finishes all writing, so that the next measurement has the machine to itself. */
-    void settle();
+    void finishWrites();
 
     @Override
     void close();

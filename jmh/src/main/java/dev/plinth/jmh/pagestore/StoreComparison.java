@@ -66,12 +66,12 @@ public final class StoreComparison {
             String option = arguments[i];
             String value = i + 1 < arguments.length ? arguments[i + 1] : "";
             switch (option) {
-                case "--keys" -> keys = number(option, value, 10_000, 10_000_000);
-                case "--read-millis" -> readMillis = number(option, value, 1, 60_000);
+                case "--keys" -> keys = parseNumber(option, value, 10_000, 10_000_000);
+                case "--read-millis" -> readMillis = parseNumber(option, value, 1, 60_000);
                 case "--only" ->
                         stores =
                                 Arrays.stream(value.split(",", -1))
-                                        .map(StoreComparison::store)
+                                        .map(StoreComparison::parseStoreName)
                                         .distinct()
                                         .toList();
                 default -> throw new IllegalArgumentException("unknown option " + option);
@@ -80,7 +80,7 @@ public final class StoreComparison {
         return new Settings(Path.of(arguments[0]), keys, readMillis, stores);
     }
 
-    private static int number(String option, String value, int least, int most) {
+    private static int parseNumber(String option, String value, int least, int most) {
         int number = value.matches("[0-9]{1,9}") ? Integer.parseInt(value) : -1;
         if (number < least || number > most) {
             throw new IllegalArgumentException(
@@ -89,7 +89,7 @@ public final class StoreComparison {
         return number;
     }
 
-    private static String store(String name) {
+    private static String parseStoreName(String name) {
         return Stores.ALL.stream()
                 .filter(name::equalsIgnoreCase)
                 .findFirst()

@@ -12,8 +12,8 @@ import java.util.stream.Stream;
  * Starts and controls one store of {@link StoreComparison}. Each runs in a process of its own, so
  * that it shares no heap and no compiled code with another. The process prints a line that
  * describes the store. Then it reads one command per line, and answers each with two numbers: the
- * nanoseconds that it took, and a checksum of what it has read, or else 0. It exits when its input
- * ends.
+ * nanoseconds that the command took, and a checksum of the data that it has read (0 if it reads
+ * nothing). The process exits when its input ends.
  *
  * <pre>
  * open, open-durable        opens the store in the folder "data". Only the second one syncs commits
@@ -87,12 +87,12 @@ final class StoreProcess implements AutoCloseable {
     }
 
     /** Runs a command that reads, and returns its nanoseconds if its checksum is right. */
-    long read(String command, long checksum) throws IOException {
+    long runCheckedRead(String command, long expectedChecksum) throws IOException {
         Answer answer = run(command);
-        if (answer.checksum != checksum) {
+        if (answer.checksum != expectedChecksum) {
             throw new IOException(
                     "%s gave the checksum %d for \"%s\" instead of %d"
-                            .formatted(name, answer.checksum, command, checksum));
+                            .formatted(name, answer.checksum, command, expectedChecksum));
         }
         return answer.nanos;
     }

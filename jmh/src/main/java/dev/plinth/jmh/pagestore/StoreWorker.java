@@ -45,7 +45,10 @@ final class StoreWorker {
             String[] words = line.split(" ");
             long[] numbers = Arrays.stream(words).skip(1).mapToLong(Long::parseLong).toArray();
             long start = System.nanoTime();
-            long checksum = numbers.length == 0 ? run(words[0]) : run(words[0], numbers);
+            long checksum =
+                    numbers.length == 0
+                            ? runWithoutArguments(words[0])
+                            : runOnRecords(words[0], numbers);
             System.out.println((System.nanoTime() - start) + " " + checksum);
         }
     }
@@ -54,12 +57,12 @@ final class StoreWorker {
         return Objects.requireNonNull(store, "no store is open");
     }
 
-    private long run(String command) {
+    private long runWithoutArguments(String command) {
         switch (command) {
             case "open", "open-durable" ->
                     store = opener.apply(Path.of("data"), command.equals("open-durable"));
             case "close" -> store().close();
-            case "settle" -> store().settle();
+            case "settle" -> store().finishWrites();
             case "begin-reader" -> endReader = store().beginReader();
             case "end-reader" -> endReader.run();
             case "scan" -> {
@@ -74,8 +77,8 @@ final class StoreWorker {
      * Runs a command whose numbers are COUNT ORDER VALUE_BYTES VERSION FROM TO BATCH. The first
      * four select the records. Returns the checksum, or 0 for a write.
      */
-    private long run(String command, long[] numbers) {
-        Store open = store();
+    private long runOnRecords(String command, long[] numbers) {
+        Store openStore = store();
         Records records = records(numbers);
         long from = numbers[4];
         long to = numbers[5];
@@ -84,24 +87,24 @@ final class StoreWorker {
             case "put", "delete" -> {
                 for (long at = from; at < to; at += batch) {
                     if (command.equals("put")) {
-                        open.put(records, at, Math.min(to, at + batch));
+                        openStore.put(records, at, Math.min(to, at + batch));
                     } else {
-                        open.delete(records, at, Math.min(to, at + batch));
+                        openStore.delete(records, at, Math.min(to, at + batch));
                     }
                 }
                 yield 0;
             }
-            case "get" -> open.getTogether(records, from, to);
-            case "get-each" -> open.getEach(records, from, to);
-            case "copy-each" -> open.copyEach(records, from, to);
+            case "get" -> openStore.getInOneTransaction(records, from, to);
+            case "get-each" -> openStore.getEach(records, from, to);
+            case "copy-each" -> openStore.copyEach(records, from, to);
             case "get-twice" -> {
                 // Two threads get half of the records each. Each needs its own Records.
                 long middle = (from + to) / 2;
                 CompletableFuture<Long> other =
                         CompletableFuture.supplyAsync(
-                                () -> open.getTogether(records(numbers), middle, to),
+                                () -> openStore.getInOneTransaction(records(numbers), middle, to),
                                 task -> new Thread(task).start());
-                yield open.getTogether(records, from, middle) + other.join();
+                yield openStore.getInOneTransaction(records, from, middle) + other.join();
             }
             default -> throw new IllegalArgumentException("unknown command " + command);
         };

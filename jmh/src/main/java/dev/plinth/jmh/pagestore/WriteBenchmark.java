@@ -38,7 +38,7 @@ public class WriteBenchmark {
     @Param({"NEVER", "EVERY_COMMIT"})
     public Durability durability;
 
-    private Path home;
+    private Path folder;
     private SampleDatabase store;
     private final byte[] value = new byte[SampleData.VALUE_BYTES];
     private long randomPutCount;
@@ -46,29 +46,32 @@ public class WriteBenchmark {
 
     @Setup(Level.Iteration)
     public void fill() throws IOException {
-        home = BenchFolder.create("write");
-        store = new SampleDatabase(home);
+        folder = BenchFolder.create("write");
+        store = new SampleDatabase(folder);
         store.reopen(/* durable= */ false);
         store.fill(value);
         store.reopen(durability == Durability.EVERY_COMMIT);
-        nextNewKey = SampleData.KEYS;
+        nextNewKey = SampleData.KEY_COUNT;
     }
 
     @TearDown(Level.Iteration)
     public void delete() throws IOException {
         store.close();
-        BenchFolder.delete(home);
+        BenchFolder.delete(folder);
     }
 
     @Benchmark
     public void randomPuts() {
         store.put(
-                batch, /* fill= */ 0.5, () -> SampleData.randomKeyNumber(randomPutCount++), value);
+                batch,
+                /* fillFactor= */ 0.5,
+                () -> SampleData.randomKeyNumber(randomPutCount++),
+                value);
     }
 
     @Benchmark
     public void sequentialPuts() {
-        store.put(batch, /* fill= */ 0.9, () -> nextNewKey++, value);
+        store.put(batch, /* fillFactor= */ 0.9, () -> nextNewKey++, value);
     }
 
     /**

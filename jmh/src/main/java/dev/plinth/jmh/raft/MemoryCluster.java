@@ -31,7 +31,7 @@ final class MemoryCluster {
     private final List<RawNode> nodes = new ArrayList<>();
     private final List<MemoryStorage> storages = new ArrayList<>();
     private final Deque<Message> inFlight = new ArrayDeque<>();
-    private long applied;
+    private long appliedEntries;
 
     MemoryCluster(int members) {
         List<Peer> peers = new ArrayList<>();
@@ -55,13 +55,13 @@ final class MemoryCluster {
             storages.add(storage);
             nodes.add(node);
         }
-        settle();
+        runUntilIdle();
         try {
             leader().campaign();
         } catch (RaftException e) {
             throw new IllegalStateException(e);
         }
-        settle();
+        runUntilIdle();
         if (leader().basicStatus().softState().lead() != 1) {
             throw new IllegalStateException("no leader: " + leader().status());
         }
@@ -77,8 +77,8 @@ final class MemoryCluster {
     }
 
     /** Number of entries applied so far, summed over all members. */
-    long applied() {
-        return applied;
+    long appliedEntries() {
+        return appliedEntries;
     }
 
     /** Proposes the entries as one append and runs until all members have applied them. */
@@ -88,11 +88,10 @@ final class MemoryCluster {
         } catch (RaftException e) {
             throw new IllegalStateException(e);
         }
-        settle();
+        runUntilIdle();
     }
 
-    /** Runs until all members are idle. */
-    void settle() {
+    void runUntilIdle() {
         boolean busy = true;
         while (busy) {
             busy = false;
@@ -104,43 +103,43 @@ final class MemoryCluster {
                 }
             }
             while (!inFlight.isEmpty()) {
-                Message m = inFlight.remove();
-                step(node((int) m.to()), m);
+                Message message = inFlight.remove();
+                step(node((int) message.to()), message);
                 busy = true;
             }
         }
     }
 
     /**
-     * Carries out a node's output. Storing and applying entries arrive as messages to two local
-     * addresses, as in etcd's asynchronous storage writes.
+     * Carries out a node's output. The node asks to store and to apply entries with messages to two
+     * local addresses, as in etcd's asynchronous storage writes.
      */
     private void handleReady(RawNode node, MemoryStorage storage, Ready ready) {
         List<Message> messages = ready.messages();
         for (int i = 0; i < messages.size(); i++) {
-            Message m = messages.get(i);
-            if (m.to() == RawNode.LOCAL_APPEND_THREAD) {
-                storage.append(m.entries());
-                HardState state = m.hardState();
+            Message message = messages.get(i);
+            if (message.to() == RawNode.LOCAL_APPEND_THREAD) {
+                storage.append(message.entries());
+                HardState state = message.hardState();
                 if (!state.isEmpty()) {
                     storage.setHardState(state);
                 }
-                respond(node, m);
-            } else if (m.to() == RawNode.LOCAL_APPLY_THREAD) {
-                apply(node, storage, m.entries());
-                respond(node, m);
+                respond(node, message);
+            } else if (message.to() == RawNode.LOCAL_APPLY_THREAD) {
+                apply(node, storage, message.entries());
+                respond(node, message);
             } else {
-                inFlight.add(m);
+                inFlight.add(message);
             }
         }
     }
 
-    /** Delivers the responses that the node has prepared for the time after a storage write. */
-    private void respond(RawNode node, Message m) {
-        List<Message> responses = m.responses();
+    /** Delivers the responses that are attached to a storage request, once that request is done. */
+    private void respond(RawNode node, Message message) {
+        List<Message> responses = message.responses();
         for (int i = 0; i < responses.size(); i++) {
             Message response = responses.get(i);
-            if (response.to() == m.from()) {
+            if (response.to() == message.from()) {
                 step(node, response);
             } else {
                 inFlight.add(response);
@@ -151,7 +150,7 @@ final class MemoryCluster {
     private void apply(RawNode node, MemoryStorage storage, List<Entry> entries) {
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
-            applied++;
+            appliedEntries++;
             if (entry.type() == EntryType.CONF_CHANGE) {
                 try {
                     node.applyConfChange(entry.index(), ConfChange.decode(entry.data()));
@@ -170,9 +169,9 @@ final class MemoryCluster {
         }
     }
 
-    static void step(RawNode node, Message m) {
+    static void step(RawNode node, Message message) {
         try {
-            node.step(m);
+            node.step(message);
         } catch (RaftException e) {
             throw new IllegalStateException(e);
         }

@@ -38,7 +38,7 @@ public class MessageBenchmark {
     private Message heartbeatResponse;
     private Message append;
     private byte[] encoded;
-    private byte[] target;
+    private byte[] encodeBuffer;
 
     /** Starts a cluster of three, and builds the messages for the benchmarks. */
     @Setup
@@ -62,7 +62,7 @@ public class MessageBenchmark {
                         .commit(90)
                         .build();
         encoded = append.toBytes(WireForm.V3_7);
-        target = new byte[encoded.length];
+        encodeBuffer = new byte[encoded.length];
     }
 
     /** A follower steps a heartbeat and produces the Ready with the response. */
@@ -88,7 +88,7 @@ public class MessageBenchmark {
     /** Encodes an append with 16 entries of 256 bytes into a buffer. */
     @Benchmark
     public int encodeAppend() {
-        return append.writeTo(target, 0, WireForm.V3_7);
+        return append.writeTo(encodeBuffer, 0, WireForm.V3_7);
     }
 
     /**

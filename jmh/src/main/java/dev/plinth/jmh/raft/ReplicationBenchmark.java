@@ -55,12 +55,12 @@ public class ReplicationBenchmark {
         return batch(BATCH);
     }
 
-    /** Replicates batches of the size in which a busy server proposes its waiting entries. */
+    /** Replicates batches of the size that a busy server proposes. */
     @Benchmark
     @OperationsPerInvocation(BATCH)
     public long replicate() {
         cluster.replicate(batch(BATCH));
-        return cluster.applied();
+        return cluster.appliedEntries();
     }
 
     /** Replicates larger batches, to show the cost per batch. */
@@ -68,14 +68,14 @@ public class ReplicationBenchmark {
     @OperationsPerInvocation(LARGE_BATCH)
     public long replicateLargeBatches() {
         cluster.replicate(batch(LARGE_BATCH));
-        return cluster.applied();
+        return cluster.appliedEntries();
     }
 
     /** Replicates one proposal at a time, to show the cost without batching. */
     @Benchmark
     public long replicateOneByOne() {
         cluster.replicate(List.of(Entry.proposal(new byte[ENTRY_SIZE])));
-        return cluster.applied();
+        return cluster.appliedEntries();
     }
 
     private static List<Entry> batch(int size) {

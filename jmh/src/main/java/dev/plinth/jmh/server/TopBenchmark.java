@@ -52,14 +52,14 @@ public class TopBenchmark {
 
     private final CallObservers observers =
             new CallObservers(
-                    /* users= */ _ -> "", new Log(SinkLoggerFinder.processSink(), /* name= */ ""));
-    private final Origin origin =
-            new Origin("10.0.0.1", /* port= */ 1, /* certificate= */ "client");
-    private final Call call = new Put();
+                    /* userLookup= */ _ -> "",
+                    new Log(SinkLoggerFinder.processSink(), /* name= */ ""));
+    private final Origin origin = new Origin("10.0.0.1", /* port= */ 1, /* commonName= */ "client");
+    private final Call call = new PutCall();
     private final PutRequest[] puts = new PutRequest[KEYS];
     private @Nullable TrafficRecorder recorder;
-    private long now;
-    private int callsLeft;
+    private long nowNanos;
+    private int callsUntilNewRecorder;
 
     /** Creates puts of 256 bytes below 64 prefixes. */
     public TopBenchmark() {
@@ -80,20 +80,25 @@ public class TopBenchmark {
     /** Reports a finished put to the observers, as the member's gRPC services do. */
     @Benchmark
     public void put() {
-        if (callsLeft == 0) {
-            nextInterval();
+        if (callsUntilNewRecorder == 0) {
+            replaceRecorder();
         }
-        callsLeft--;
-        now += 1_000_000_000L / callsPerSecond;
+        callsUntilNewRecorder--;
+        nowNanos += 1_000_000_000L / callsPerSecond;
         EndedCall.Result result =
                 new EndedCall.Result(
-                        Status.OK, /* revision= */ now, /* bytes= */ 30, /* response= */ null);
-        observers.ended(
+                        Status.OK, /* revision= */ nowNanos, /* bytes= */ 30, /* response= */ null);
+        observers.reportCall(
                 new EndedCall(
-                        call, origin, /* identified= */ "", puts[callsLeft % KEYS], now, result));
+                        call,
+                        origin,
+                        /* user= */ "",
+                        puts[callsUntilNewRecorder % KEYS],
+                        nowNanos,
+                        result));
     }
 
-    private void nextInterval() {
+    private void replaceRecorder() {
         if (recorder != null) {
             observers.remove(recorder);
             var _ = recorder.finish(/* member= */ "", /* limit= */ 100);
@@ -106,7 +111,7 @@ public class TopBenchmark {
                         new Clock() {
                             @Override
                             public long monotonicNanos() {
-                                return now;
+                                return nowNanos;
                             }
 
                             @Override
@@ -116,12 +121,12 @@ public class TopBenchmark {
                         },
                         () -> ThreadLocalRandom.current().nextInt());
         observers.add(recorder);
-        callsLeft = 2 * callsPerSecond;
+        callsUntilNewRecorder = 2 * callsPerSecond;
     }
 
     /** A stub of a call. The recorder asks only for its method. */
-    private static final class Put extends Call {
-        Put() {
+    private static final class PutCall extends Call {
+        PutCall() {
             super(KVGrpc.getPutMethod(), Headers.NONE, "client");
         }
 

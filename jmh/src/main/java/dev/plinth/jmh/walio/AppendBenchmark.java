@@ -43,7 +43,7 @@ public class AppendBenchmark {
     private Path directory;
     private WriteAheadLog log;
     private byte[] entry;
-    private byte[] state;
+    private byte[] hardState;
     private long index;
 
     @Setup
@@ -62,7 +62,7 @@ public class AppendBenchmark {
                         WalOptions.defaults());
         entry = new byte[entryBytes];
         Arrays.fill(entry, (byte) 7);
-        state = new byte[] {8, 1, 16, 1, 24, 1};
+        hardState = new byte[] {8, 1, 16, 1, 24, 1};
     }
 
     @TearDown
@@ -87,7 +87,7 @@ public class AppendBenchmark {
     @Benchmark
     public void appendAndCommit() throws IOException {
         append();
-        log.appendState(state);
+        log.appendState(hardState);
         log.commit();
         keepDiskSmall();
     }
@@ -99,7 +99,7 @@ public class AppendBenchmark {
         for (int i = 0; i < BATCH; i++) {
             append();
         }
-        log.appendState(state);
+        log.appendState(hardState);
         log.commit();
         keepDiskSmall();
     }

@@ -64,11 +64,11 @@ public final class AppendComparison {
             measure(all);
             checkAtMost(
                     "p50, of the best floor",
-                    ratio(all, Kind.FLOOR, /* percent= */ 50),
+                    walLatencyRatio(all, Kind.FLOOR, /* percent= */ 50),
                     /* atMost= */ 1.05);
             checkAtMost(
                     "p50, of etcd's way",
-                    ratio(all, Kind.ETCD, /* percent= */ 50),
+                    walLatencyRatio(all, Kind.ETCD, /* percent= */ 50),
                     /* atMost= */ 0.75);
             System.out.println("# 4 KiB entries, a second writer syncs another file");
             try (DatabaseImitator _ = new DatabaseImitator(disk, directory.resolve("second"))) {
@@ -76,7 +76,7 @@ public final class AppendComparison {
             }
             checkAtMost(
                     "p99 beside a second writer, of etcd's way",
-                    ratio(all, Kind.ETCD, /* percent= */ 99),
+                    walLatencyRatio(all, Kind.ETCD, /* percent= */ 99),
                     /* atMost= */ 1.0);
             compareAppenders(log);
         }
@@ -96,7 +96,7 @@ public final class AppendComparison {
                 method.warmUp();
             }
         }
-        all.forEach(method -> method.forgetSamples(roundsMax));
+        all.forEach(method -> method.resetSamples(roundsMax));
         List<WriteMethod> order = new ArrayList<>(all);
         Random random = new Random(1);
         long end = System.nanoTime() + seconds * 1_000_000_000L;
@@ -111,8 +111,9 @@ public final class AppendComparison {
     }
 
     /** The log's latency at a percentile, divided by that of the best method of {@code kind}. */
-    private static double ratio(List<WriteMethod> all, Kind kind, double percent) {
-        return WriteMethod.best(all, Kind.LOG, percent) / WriteMethod.best(all, kind, percent);
+    private static double walLatencyRatio(List<WriteMethod> all, Kind kind, double percent) {
+        return WriteMethod.lowestMicros(all, Kind.LOG, percent)
+                / WriteMethod.lowestMicros(all, kind, percent);
     }
 
     private void checkAtMost(String what, double ratio, double atMost) {
@@ -120,10 +121,10 @@ public final class AppendComparison {
     }
 
     private void addVerdict(
-            String what, double figure, String relation, double aim, boolean isMet) {
+            String what, double figure, String relation, double target, boolean isMet) {
         verdicts.add(
                 "%-6s %s: %.3f (aim: %s %.2f)"
-                        .formatted(isMet ? "met" : "MISSED", what, figure, relation, aim));
+                        .formatted(isMet ? "met" : "MISSED", what, figure, relation, target));
     }
 
     // ---- many appenders ----
@@ -133,8 +134,8 @@ public final class AppendComparison {
         double many = appendsPerSecond(log, APPENDERS);
         System.out.printf(
                 "# 100 B entries: 1 appender %.0f/s, %d appenders %.0f/s%n", one, APPENDERS, many);
-        double times = many / one;
-        addVerdict(APPENDERS + " appenders, times one", times, "at least", 20, times >= 20);
+        double speedup = many / one;
+        addVerdict(APPENDERS + " appenders, times one", speedup, "at least", 20, speedup >= 20);
     }
 
     /**

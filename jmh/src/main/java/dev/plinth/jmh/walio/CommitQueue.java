@@ -38,19 +38,19 @@ final class CommitQueue {
             while (issuedTickets == takenTickets) {
                 submitted.awaitUninterruptibly();
             }
-            int batch = (int) (issuedTickets - takenTickets);
+            int batchSize = (int) (issuedTickets - takenTickets);
             takenTickets = issuedTickets;
-            return batch;
+            return batchSize;
         } finally {
             lock.unlock();
         }
     }
 
     /** Wakes the threads of a batch after its commit. */
-    void complete(int batch) {
+    void complete(int batchSize) {
         lock.lock();
         try {
-            doneTickets += batch;
+            doneTickets += batchSize;
             completed.signalAll();
         } finally {
             lock.unlock();

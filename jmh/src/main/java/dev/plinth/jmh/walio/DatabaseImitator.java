@@ -12,10 +12,10 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * A thread that writes 16 scattered blocks of a file and syncs it every 5 ms, like a database. It
- * is the second writer of {@link AppendComparison}.
+ * competes for the disk with the writes that {@link AppendComparison} measures.
  */
 final class DatabaseImitator implements AutoCloseable {
-    private static final int BLOCKS = 16;
+    private static final int BLOCKS_PER_SYNC = 16;
     private static final long PAUSE_MILLIS = 5;
 
     private final CountDownLatch stop = new CountDownLatch(1);
@@ -28,12 +28,12 @@ final class DatabaseImitator implements AutoCloseable {
     private void run(Disk disk, Path path) {
         try (Arena arena = Arena.ofConfined();
                 DiskFile file = WriteMethods.createPreallocated(disk, path)) {
-            MemorySegment block = arena.allocate(WriteMethods.BLOCK).fill((byte) 2);
+            MemorySegment block = arena.allocate(WriteMethods.BLOCK_BYTES).fill((byte) 2);
             SplittableRandom random = new SplittableRandom(1);
-            long blocks = WriteMethods.FILE_BYTES / WriteMethods.BLOCK;
+            long blocksInFile = WriteMethods.FILE_BYTES / WriteMethods.BLOCK_BYTES;
             do {
-                for (int i = 0; i < BLOCKS; i++) {
-                    file.pwrite(block, random.nextLong(blocks) * WriteMethods.BLOCK);
+                for (int i = 0; i < BLOCKS_PER_SYNC; i++) {
+                    file.pwrite(block, random.nextLong(blocksInFile) * WriteMethods.BLOCK_BYTES);
                 }
                 file.fdatasync();
             } while (!stop.await(PAUSE_MILLIS, TimeUnit.MILLISECONDS));

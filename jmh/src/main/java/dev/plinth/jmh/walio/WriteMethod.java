@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * One way of making 4 KiB durable that {@link AppendComparison} measures, and the duration of each
- * of its writes. Not thread-safe.
+ * A method of writing 4 KiB durably, with the durations that {@link AppendComparison} has measured
+ * for it. Not thread-safe.
  */
 final class WriteMethod {
     /** The role of a method in the comparison. */
@@ -42,7 +42,7 @@ final class WriteMethod {
         operation.run();
     }
 
-    void forgetSamples(int samplesMax) {
+    void resetSamples(int samplesMax) {
         samples = new long[samplesMax];
         count = 0;
     }
@@ -54,18 +54,17 @@ final class WriteMethod {
         samples[count++] = System.nanoTime() - started;
     }
 
-    /** Latency percentile in microseconds. */
-    double micros(double percent) {
+    double percentileMicros(double percent) {
         long[] sorted = Arrays.copyOf(samples, count);
         Arrays.sort(sorted);
         return sorted[(int) Math.min(count - 1, count * percent / 100)] / 1000.0;
     }
 
     /** The lowest latency at a percentile among the methods of a kind, in microseconds. */
-    static double best(List<WriteMethod> all, Kind kind, double percent) {
+    static double lowestMicros(List<WriteMethod> all, Kind kind, double percent) {
         return all.stream()
                 .filter(method -> method.kind == kind)
-                .mapToDouble(method -> method.micros(percent))
+                .mapToDouble(method -> method.percentileMicros(percent))
                 .min()
                 .orElseThrow();
     }
@@ -73,6 +72,11 @@ final class WriteMethod {
     @Override
     public String toString() {
         return "%-52s p50 %8.1f us   p99 %8.1f us   p99.9 %8.1f us   (%d)"
-                .formatted(name, micros(50), micros(99), micros(99.9), count);
+                .formatted(
+                        name,
+                        percentileMicros(50),
+                        percentileMicros(99),
+                        percentileMicros(99.9),
+                        count);
     }
 }

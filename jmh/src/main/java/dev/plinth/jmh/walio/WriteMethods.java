@@ -16,28 +16,28 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Creates the write methods that {@link AppendComparison} measures: Plinth's log, plain overwrites
- * of existing blocks as in {@code plinth disk bench} (the <em>floor</em>, the best that the disk
- * can do), and etcd's way of writing. Each has its own files, because a block that another method
- * has just written is faster to write again.
+ * Creates the write methods that {@link AppendComparison} measures: Plinth's log, etcd's way of
+ * writing, and the <em>floor</em>. The floor is the best that the disk can do: plain overwrites of
+ * existing blocks, as in {@code plinth disk bench}. Each method has its own files, because a block
+ * that another method has just written is faster to write again.
  *
  * <p>A file's position on the device changes the median latency by a few percent. So overwrites
  * switch to the next file every few hundred writes, like the log switches segments.
  */
 final class WriteMethods implements AutoCloseable {
-    static final int BLOCK = 4096;
-    static final long FILE_BYTES = 8000 * BLOCK;
+    static final int BLOCK_BYTES = 4096;
+    static final long FILE_BYTES = 8000 * BLOCK_BYTES;
 
     /** Number of entries after which old log segments are released. */
     private static final long RELEASE_ENTRIES = 16_384;
 
-    private static final int FILES = 3;
+    private static final int FILES_PER_METHOD = 3;
     private static final int WRITES_BEFORE_NEXT_FILE = 250;
 
     private final Disk disk;
     private final Path directory;
     private final Arena arena = Arena.ofShared();
-    private final List<DiskFile> opened = new ArrayList<>();
+    private final List<DiskFile> openFiles = new ArrayList<>();
     private final List<WriteMethod> all = new ArrayList<>();
 
     WriteMethods(Disk disk, Path directory, WriteAheadLog log) throws IOException {
@@ -47,20 +47,20 @@ final class WriteMethods implements AutoCloseable {
         add(
                 Kind.FLOOR,
                 "floor: direct, RWF_DSYNC",
-                overwrite(BLOCK, /* dsync= */ true, OpenFlag.DIRECT));
+                overwrite(BLOCK_BYTES, /* dsync= */ true, OpenFlag.DIRECT));
         add(
                 Kind.FLOOR,
                 "floor: direct, fdatasync",
-                overwrite(BLOCK, /* dsync= */ false, OpenFlag.DIRECT));
-        add(Kind.FLOOR, "floor: buffered, RWF_DSYNC", overwrite(BLOCK, /* dsync= */ true));
-        add(Kind.FLOOR, "floor: buffered, fdatasync", overwrite(BLOCK, /* dsync= */ false));
+                overwrite(BLOCK_BYTES, /* dsync= */ false, OpenFlag.DIRECT));
+        add(Kind.FLOOR, "floor: buffered, RWF_DSYNC", overwrite(BLOCK_BYTES, /* dsync= */ true));
+        add(Kind.FLOOR, "floor: buffered, fdatasync", overwrite(BLOCK_BYTES, /* dsync= */ false));
         add(Kind.ETCD, "etcd's way: fallocate, buffered, fdatasync", etcdWay());
         // Imitate the log's writes without its code. An entry ends in the middle of a block, so
         // each commit writes two blocks, and the next commit writes the second one again.
         add(
                 Kind.EXPLANATION,
                 "the log's blocks alone: two, the first one again",
-                overwrite(2 * BLOCK, /* dsync= */ true, OpenFlag.DIRECT));
+                overwrite(2 * BLOCK_BYTES, /* dsync= */ true, OpenFlag.DIRECT));
     }
 
     private void add(Kind kind, String name, Operation operation) {
@@ -71,14 +71,14 @@ final class WriteMethods implements AutoCloseable {
         return all;
     }
 
-    private DiskFile createZeroed(OpenFlag... more) throws IOException {
+    private DiskFile createZeroed(OpenFlag... extraFlags) throws IOException {
         List<OpenFlag> flags = new ArrayList<>(List.of(OpenFlag.WRITE, OpenFlag.CREATE));
-        flags.addAll(List.of(more));
-        Path path = directory.resolve("zeroed-" + opened.size());
+        flags.addAll(List.of(extraFlags));
+        Path path = directory.resolve("zeroed-" + openFiles.size());
         DiskFile file = disk.open(path, 0600, flags.toArray(OpenFlag[]::new));
-        opened.add(file);
+        openFiles.add(file);
         // Write 64 blocks at a time. The file is exactly 125 times that size.
-        MemorySegment zeros = arena.allocate(FILE_BYTES / 125, BLOCK);
+        MemorySegment zeros = arena.allocate(FILE_BYTES / 125, BLOCK_BYTES);
         for (long at = 0; at < FILE_BYTES; at += zeros.byteSize()) {
             file.pwrite(zeros, at);
         }
@@ -94,7 +94,7 @@ final class WriteMethods implements AutoCloseable {
     }
 
     private static Operation appendOne(WriteAheadLog log) {
-        byte[] entry = new byte[BLOCK];
+        byte[] entry = new byte[BLOCK_BYTES];
         Arrays.fill(entry, (byte) 1);
         long[] index = {0};
         return () -> {
@@ -113,17 +113,18 @@ final class WriteMethods implements AutoCloseable {
      *
      * @param dsync whether to write with RWF_DSYNC, instead of calling fdatasync afterwards
      */
-    private Operation overwrite(int length, boolean dsync, OpenFlag... more) throws IOException {
+    private Operation overwrite(int length, boolean dsync, OpenFlag... extraFlags)
+            throws IOException {
         List<DiskFile> files = new ArrayList<>();
-        for (int i = 0; i < FILES; i++) {
-            files.add(createZeroed(more));
+        for (int i = 0; i < FILES_PER_METHOD; i++) {
+            files.add(createZeroed(extraFlags));
         }
-        MemorySegment bytes = arena.allocate(length, BLOCK).fill((byte) 1);
+        MemorySegment bytes = arena.allocate(length, BLOCK_BYTES).fill((byte) 1);
         long[] written = {0};
         return () -> {
             long number = written[0]++;
             DiskFile file = files.get((int) (number / WRITES_BEFORE_NEXT_FILE % files.size()));
-            long position = number * BLOCK % (FILE_BYTES - BLOCK);
+            long position = number * BLOCK_BYTES % (FILE_BYTES - BLOCK_BYTES);
             if (dsync) {
                 file.pwriteDsync(bytes, 0, length, position);
             } else {
@@ -139,11 +140,11 @@ final class WriteMethods implements AutoCloseable {
      */
     private Operation etcdWay() throws IOException {
         DiskFile file = createPreallocated(disk, directory.resolve("reserved"));
-        opened.add(file);
-        MemorySegment block = arena.allocate(BLOCK).fill((byte) 1);
+        openFiles.add(file);
+        MemorySegment block = arena.allocate(BLOCK_BYTES).fill((byte) 1);
         long[] at = {0};
         return () -> {
-            if (at[0] + BLOCK > FILE_BYTES) {
+            if (at[0] + BLOCK_BYTES > FILE_BYTES) {
                 file.ftruncate(0);
                 file.fallocate(AllocateMode.EXTEND, 0, FILE_BYTES);
                 file.fsync();
@@ -151,13 +152,13 @@ final class WriteMethods implements AutoCloseable {
             }
             file.pwrite(block, at[0]);
             file.fdatasync();
-            at[0] += BLOCK;
+            at[0] += BLOCK_BYTES;
         };
     }
 
     @Override
     public void close() throws IOException {
-        for (DiskFile file : opened) {
+        for (DiskFile file : openFiles) {
             file.close();
         }
         arena.close();

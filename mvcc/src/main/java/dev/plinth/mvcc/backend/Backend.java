@@ -57,7 +57,7 @@ public final class Backend implements AutoCloseable {
      * If the write buffer exceeds this many times {@link BackendOptions#flushBytes}, the apply
      * thread does a flush itself.
      */
-    private static final int BACKLOG_LIMIT = 32;
+    private static final int BUFFERED_FLUSHES_MAX = 32;
 
     private final BackendOptions options;
     private final Epochs epochs = new Epochs();
@@ -65,7 +65,7 @@ public final class Backend implements AutoCloseable {
     private final ReentrantLock applyLock = new ReentrantLock();
 
     /** All buckets except {@code key}, with their changes that are not flushed yet. */
-    private final SmallBuckets buckets;
+    private final SmallBuckets smallBuckets;
 
     private final Flusher flusher;
     private final Committer committer;
@@ -81,7 +81,7 @@ public final class Backend implements AutoCloseable {
     private boolean inEntry;
 
     /** Whether an entry has failed; see {@link #abandonEntry}. Also read without the lock. */
-    private volatile boolean isAbandoned;
+    private volatile boolean hasAbandonedChanges;
 
     /** Why nothing more is written to the file; see {@link #damage}. Also used without the lock. */
     private volatile DatabaseException.@Nullable Corrupted damage;
@@ -102,13 +102,13 @@ public final class Backend implements AutoCloseable {
         this.database = database;
         this.options = options;
         this.generations = new Generations(epochs, generation);
-        this.buckets = new SmallBuckets(epochs, generations);
+        this.smallBuckets = new SmallBuckets(epochs, generations);
         this.consistentIndex = metaLong(MetaKeys.consistentIndex());
         this.consistentTerm = metaLong(MetaKeys.term());
-        this.flusher = new Flusher(this, database, generations, buckets);
+        this.flusher = new Flusher(this, database, generations, smallBuckets);
         this.defragmentation =
                 new OnlineDefragmentation(
-                        this, new OnlineShrink(database, OnlineDefragmentation.CUT_BYTES_MAX));
+                        this, new OnlineShrink(database, OnlineDefragmentation.TRUNCATE_BYTES_MAX));
         this.committer = new Committer(this, options);
         this.indexSupport = new IndexSupport(this, database, options);
     }
@@ -186,11 +186,11 @@ public final class Backend implements AutoCloseable {
      * @param index must be greater than the previous one
      */
     public void beginEntry(long index, long term) {
-        if (isBacklogFull() && !applyLock.isHeldByCurrentThread()) {
+        if (isBufferFull() && !applyLock.isHeldByCurrentThread()) {
             flush();
         }
         applyLock.lock();
-        if (isAbandoned) {
+        if (hasAbandonedChanges) {
             applyLock.unlock();
             throw new IllegalStateException("an earlier entry has failed");
         }
@@ -209,7 +209,7 @@ public final class Backend implements AutoCloseable {
         applyingTerm = term;
     }
 
-    private boolean isBacklogFull() {
+    private boolean isBufferFull() {
         return revisions.bufferedBytes() > bufferBytesMax.getAsLong();
     }
 
@@ -218,15 +218,15 @@ public final class Backend implements AutoCloseable {
      * has set another one.
      */
     public long usualBufferBytesMax() {
-        return BACKLOG_LIMIT * options.flushBytes();
+        return BUFFERED_FLUSHES_MAX * options.flushBytes();
     }
 
     /**
-     * Sets the size of the write buffer at which the apply thread flushes. {@code bytes} is called
+     * Sets the size of the write buffer at which the apply thread flushes. The supplier is asked
      * before each entry.
      */
-    public void limitBuffer(LongSupplier bytes) {
-        bufferBytesMax = bytes;
+    public void limitBuffer(LongSupplier bytesMax) {
+        bufferBytesMax = bytesMax;
     }
 
     /**
@@ -246,7 +246,7 @@ public final class Backend implements AutoCloseable {
         if (bytes < 1 || bytes > 1 << 30) {
             throw new IllegalArgumentException("cannot spill after " + bytes + " bytes");
         }
-        revisions.spillTo(disk, path, bytes, epochs);
+        revisions.enableSpilling(disk, path, bytes, epochs);
     }
 
     /**
@@ -255,7 +255,7 @@ public final class Backend implements AutoCloseable {
      * call {@link #endMaintenance} after the entries to release the lock.
      */
     public boolean tryBeginEntries() {
-        return !isBacklogFull() && !applyLock.hasQueuedThreads() && applyLock.tryLock();
+        return !isBufferFull() && !applyLock.hasQueuedThreads() && applyLock.tryLock();
     }
 
     /** Ends the entry. The consistent index is now the entry's index, even if nothing changed. */
@@ -266,7 +266,7 @@ public final class Backend implements AutoCloseable {
             consistentTerm = applyingTerm;
         }
         hasConsistentIndexMoved = true;
-        committer.pending(pendingOperations.incrementAndGet());
+        committer.onOperationBuffered(pendingOperations.incrementAndGet());
         inEntry = false;
         applyLock.unlock();
     }
@@ -278,15 +278,15 @@ public final class Backend implements AutoCloseable {
      */
     public void abandonEntry() {
         requireApplyLock();
-        isAbandoned = true;
+        hasAbandonedChanges = true;
         inEntry = false;
         applyLock.unlock();
     }
 
     /**
-     * The damaged page that has stopped all writing to the file, because an entry or a flush needed
-     * it; null if there is none. Reads still work. Everything that needs a flush throws this
-     * exception. Any thread.
+     * Returns the error that has stopped all writing to the file: an entry or a flush needed a
+     * damaged page. Null if there is none. Reads still work, but everything that needs a flush
+     * throws this exception. Any thread.
      */
     public DatabaseException.@Nullable Corrupted damage() {
         return damage;
@@ -339,7 +339,7 @@ public final class Backend implements AutoCloseable {
      */
     public void abandonMaintenance() {
         requireApplyLock();
-        isAbandoned = true;
+        hasAbandonedChanges = true;
         applyLock.unlock();
     }
 
@@ -350,7 +350,7 @@ public final class Backend implements AutoCloseable {
     public byte @Nullable [] get(SchemaBucket bucket, byte[] key) {
         applyLock.lock();
         try {
-            return buckets.get(bucket, key);
+            return smallBuckets.get(bucket, key);
         } finally {
             applyLock.unlock();
         }
@@ -362,8 +362,8 @@ public final class Backend implements AutoCloseable {
      */
     public void put(SchemaBucket bucket, byte[] key, byte[] value) {
         requireApplyLock();
-        buckets.put(bucket, key, value);
-        committer.pending(pendingOperations.incrementAndGet());
+        smallBuckets.put(bucket, key, value);
+        committer.onOperationBuffered(pendingOperations.incrementAndGet());
         if (listener != null) {
             listener.changed(bucket, key, value);
         }
@@ -372,8 +372,8 @@ public final class Backend implements AutoCloseable {
     /** Deletes a key. Only within an entry or maintenance, and not for bucket {@code key}. */
     public void delete(SchemaBucket bucket, byte[] key) {
         requireApplyLock();
-        buckets.delete(bucket, key);
-        committer.pending(pendingOperations.incrementAndGet());
+        smallBuckets.delete(bucket, key);
+        committer.onOperationBuffered(pendingOperations.incrementAndGet());
         if (listener != null) {
             listener.changed(bucket, key, null);
         }
@@ -390,9 +390,9 @@ public final class Backend implements AutoCloseable {
     }
 
     void beforeCheckpoint() {
-        ChangeListener present = listener;
-        if (present != null) {
-            present.beforeCheckpoint();
+        ChangeListener currentListener = listener;
+        if (currentListener != null) {
+            currentListener.beforeCheckpoint();
         }
     }
 
@@ -405,16 +405,16 @@ public final class Backend implements AutoCloseable {
         RevisionSegment[] segments = revisions.segments();
         int first = segments.length - 1;
         // Go back to the segment with the first change of the revision.
-        while (!segments[first].reaches(main, /* sub= */ 0)) {
+        while (!segments[first].startsAtOrBefore(main, /* sub= */ 0)) {
             first--;
         }
         for (int i = first; i < segments.length; i++) {
             RevisionSegment segment = segments[i];
-            int end = segment.entriesUpTo(main);
-            for (int entry = segment.entryFrom(main); entry < end; entry++) {
+            int end = segment.entryCountUpTo(main);
+            for (int entry = segment.firstEntryFrom(main); entry < end; entry++) {
                 visitor.visit(
                         main,
-                        segment.sub(entry, main),
+                        segment.subRevision(entry, main),
                         segment.isTombstone(entry),
                         segment.memory(entry),
                         segment.offset(entry),
@@ -436,7 +436,7 @@ public final class Backend implements AutoCloseable {
     public void forEach(SchemaBucket bucket, BiConsumer<byte[], byte[]> action) {
         applyLock.lock();
         try {
-            buckets.content(bucket).forEach(action);
+            smallBuckets.content(bucket).forEach(action);
         } finally {
             applyLock.unlock();
         }
@@ -464,7 +464,7 @@ public final class Backend implements AutoCloseable {
         }
     }
 
-    // --- for the store ---
+    // --- for the KeyValueStore ("the store") ---
 
     /** The write buffer of bucket {@code key}. For the store. */
     public RevisionBuffer revisions() {
@@ -498,7 +498,7 @@ public final class Backend implements AutoCloseable {
 
     /** Call this after appending a revision to the buffer. */
     public void revisionAppended() {
-        committer.pending(pendingOperations.incrementAndGet());
+        committer.onOperationBuffered(pendingOperations.incrementAndGet());
     }
 
     // --- the committer's thread ---
@@ -508,12 +508,13 @@ public final class Backend implements AutoCloseable {
      * committer must then register with {@link Committer#onWork} to be woken.
      */
     public void restWhenIdle() {
-        // A read marks pages as verified, and the committer must wake to let those marks expire.
+        // A read caches the result of verifying a page's checksum. The committer has to expire
+        // these results, so the first verification must wake it.
         database.onFirstCheck(committer::endRest);
         committer.allowRest();
     }
 
-    /** Frees the memory that large flushes have left for the next ones. Any thread. */
+    /** Frees the buffers that large flushes have allocated and kept for reuse. Any thread. */
     public void shrinkBuffers() {
         database.shrinkBuffers();
     }
@@ -541,23 +542,23 @@ public final class Backend implements AutoCloseable {
      * Takes the changes of all complete entries for a flush. Returns null if there are none, or if
      * an entry was abandoned.
      */
-    @Nullable FlushBatch seal() {
+    @Nullable FlushBatch takeFlushBatch() {
         applyLock.lock();
         try {
             // Throw instead of returning null, or a snapshot or a hash of the file would silently
             // lack acknowledged writes.
             requireUndamaged();
-            if (isAbandoned) {
+            if (hasAbandonedChanges) {
                 return null;
             }
             RevisionSegment[] segments = revisions.seal();
-            if (segments.length == 0 && !buckets.isChanged() && !hasConsistentIndexMoved) {
+            if (segments.length == 0 && !smallBuckets.isChanged() && !hasConsistentIndexMoved) {
                 return null;
             }
             FlushBatch batch =
                     new FlushBatch(
                             segments,
-                            buckets.seal(),
+                            smallBuckets.seal(),
                             consistentIndex,
                             consistentTerm,
                             pendingOperations.getAndSet(0));
@@ -580,8 +581,8 @@ public final class Backend implements AutoCloseable {
      * Changes bucket {@code key} directly, in a separate page-store transaction. Compactions use
      * this. The consistent index stays the same.
      *
-     * @throws IllegalStateException after {@link #abandonEntry}: the file may not say yet that the
-     *     compaction was accepted
+     * @throws IllegalStateException after {@link #abandonEntry}, because the record that the
+     *     compaction was accepted may not have reached the file
      */
     public void rewriteRevisions(Consumer<WriteTransaction> change) {
         flusher.rewriteRevisions(change);
@@ -623,8 +624,8 @@ public final class Backend implements AutoCloseable {
         return flusher;
     }
 
-    boolean isAbandoned() {
-        return isAbandoned;
+    boolean hasAbandonedChanges() {
+        return hasAbandonedChanges;
     }
 
     int pendingOperations() {
@@ -649,7 +650,7 @@ public final class Backend implements AutoCloseable {
 
     /** Sets a callback that receives {@link #durableConsistentIndex} after each checkpoint. */
     public void onCheckpoint(LongConsumer listener) {
-        flusher.onCheckpoint(listener);
+        flusher.setCheckpointListener(listener);
     }
 
     /** Size of the database up to its last allocated page, as etcd reports it. */
@@ -664,8 +665,7 @@ public final class Backend implements AutoCloseable {
 
     /**
      * {@link #sizeInUseBytes} without the pages that only readers or the last checkpoint still
-     * need. Such pages count as in use until a later write, and a database that is full may never
-     * get one.
+     * need. Only a later write frees such pages, and a full database may never get another write.
      */
     public long sizeOfContentBytes() {
         Stats stats = database.stats();
@@ -698,7 +698,7 @@ public final class Backend implements AutoCloseable {
      */
     public ReadTransaction flushedRead() {
         requireNotInEntry();
-        return flusher.flushedRead();
+        return flusher.flushAndBeginRead();
     }
 
     /**

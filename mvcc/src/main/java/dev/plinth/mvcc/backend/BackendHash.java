@@ -48,7 +48,7 @@ public final class BackendHash {
             }
             boolean isMeta = Arrays.equals(name, SchemaBucket.META.nameBytes());
             Cursor cursor = scan.cursor(bucket);
-            for (boolean entry = cursor.first(); entry; entry = cursor.next()) {
+            for (boolean hasEntry = cursor.first(); hasEntry; hasEntry = cursor.next()) {
                 if (isMeta && IGNORED_IN_META.contains(cursor.keyBytes())) {
                     continue;
                 }

@@ -9,8 +9,8 @@ import java.nio.channels.WritableByteChannel;
 
 /**
  * The content of the database file at one moment, to be sent to a client or another member. Later
- * writes do not change it. While it is open, the file cannot reuse the pages that it needs, so
- * close it soon. Only one thread may use it.
+ * writes do not change it. While the snapshot is open, the database cannot reuse the snapshot's
+ * pages, so close it soon. Only one thread may use it.
  */
 public final class BackendSnapshot implements AutoCloseable {
     private final ReadTransaction transaction;

@@ -23,7 +23,10 @@ public interface ChangeListener {
      */
     default void beforeCheckpoint() {}
 
-    /** Receives pairs of bucket {@code key}; see {@link Backend#visitRevision}. */
+    /**
+     * A visitor for the pairs of bucket {@code key}, which {@link #changed} does not report; see
+     * {@link Backend#visitRevision}.
+     */
     interface Revisions {
         /**
          * Receives one change of a transaction.

@@ -4,9 +4,13 @@ import dev.plinth.pagestore.error.DatabaseException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Flushes the write buffer to the page store (the database file), and makes checkpoints, which make
- * that file durable. {@link BackendOptions} say when. One thread drives it. The thread that applies
- * log entries only waits while a flush takes over the buffer.
+ * Flushes the write buffer to the page store (the database file), and makes that file durable with
+ * checkpoints. {@link BackendOptions} say when. One thread drives it. The thread that applies log
+ * entries only waits while a flush takes over the buffer.
+ *
+ * <p>Between checkpoints, it sends flushed pages to the device, so that the next checkpoint has
+ * less to write. Once a second, it also discards the results of checksum checks, so that readers
+ * verify the pages again.
  *
  * <p>The intervals count from the first call of {@link #doWork}, not from a write. All members of a
  * cluster apply a write at about the same time, so they would otherwise flush at the same moments,
@@ -17,41 +21,46 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class Committer {
     /**
-     * The longest sleep of a committer that does not rest. Other threads flush too, and do not wake
-     * it for the checkpoint that must follow.
+     * The longest sleep while the store is in use. The committer must wake by itself, because other
+     * threads flush too, and do not wake it for the checkpoint that must follow.
      */
-    private static final long PAUSE_NANOS_MAX = 500_000_000;
+    private static final long SLEEP_NANOS_MAX = 500_000_000;
 
     /**
      * A reader verifies a page's checksum, and later readers rely on that. The results expire at
      * this interval, so that the next reader checks the page again.
      */
-    private static final long RECHECK_NANOS = 1_000_000_000;
+    private static final long CHECKSUM_EXPIRY_NANOS = 1_000_000_000;
 
     /**
-     * How long a committer <em>rests</em>, which it does while nobody reads or writes. Any read or
-     * write wakes it, so this limit is only a precaution.
+     * How long the committer sleeps while nobody reads or writes. This long sleep is called a
+     * <em>rest</em>. Any read or write ends it, so the limit is only a precaution.
      */
     private static final long REST_NANOS = 300_000_000_000L;
 
     private final Backend backend;
     private final BackendOptions options;
 
-    /** When the current flush interval began. */
-    private long intervalStartNanos;
+    private long flushIntervalStartNanos;
 
-    /** Whether the thread wakes by itself for the next flush. It does until the writes pause. */
-    private volatile boolean isFlushTimed;
+    /**
+     * Whether the thread wakes by itself for the next flush. This becomes false after an interval
+     * without writes.
+     */
+    private volatile boolean isFlushTimerRunning;
 
     private boolean hasFlushIntervalBegun;
 
-    /** The time at which the page checks last expired, in units of {@link #RECHECK_NANOS}. */
-    private long recheckPeriod;
+    /**
+     * When the results of verifying checksums last expired, in units of {@link
+     * #CHECKSUM_EXPIRY_NANOS}.
+     */
+    private long lastExpiryPeriod;
 
     /** Bytes flushed since the last checkpoint. */
     private final AtomicLong flushedBytes = new AtomicLong();
 
-    private long lastCheckpointNanos;
+    private long checkpointIntervalStartNanos;
     private boolean hasCheckpointIntervalBegun;
     private volatile Runnable wakeUp = () -> {};
     private volatile boolean mayRest;
@@ -82,13 +91,13 @@ public final class Committer {
 
     /** Starts to rest if that is allowed and no work is pending. Returns whether it did. */
     private boolean tryBeginRest() {
-        if (!mayRest || isFlushTimed) {
+        if (!mayRest || isFlushTimerRunning) {
             return false;
         }
         // Set this before looking for work, so that work which arrives meanwhile wakes the thread.
         isResting = true;
         if (backend.flusher().isCheckpointWanted()
-                || backend.flusher().hasChecks()
+                || backend.flusher().hasVerifiedPages()
                 || flushableOperations() > 0) {
             isResting = false;
             return false;
@@ -97,16 +106,16 @@ public final class Committer {
     }
 
     /**
-     * Wakes the thread if it must start timing a flush, or if the buffer is full. Called after each
-     * change, with the number of changes that wait for a flush.
+     * Wakes the thread if it must start the flush timer, or if enough is buffered for a flush.
+     * Called after each change, with the number of changes that wait for a flush.
      */
-    void pending(int operations) {
-        if ((operations == 1 && !isFlushTimed) || isFull(operations)) {
+    void onOperationBuffered(int operations) {
+        if ((operations == 1 && !isFlushTimerRunning) || hasReachedFlushSize(operations)) {
             wakeUp.run();
         }
     }
 
-    private boolean isFull(int operations) {
+    private boolean hasReachedFlushSize(int operations) {
         return operations >= options.flushOperations()
                 || backend.bufferedBytes() >= options.flushBytes();
     }
@@ -119,18 +128,19 @@ public final class Committer {
         if (tryBeginRest()) {
             return REST_NANOS;
         }
-        long idleNanos = PAUSE_NANOS_MAX;
-        if (isFlushTimed) {
+        long idleNanos = SLEEP_NANOS_MAX;
+        if (isFlushTimerRunning) {
             idleNanos =
                     Math.min(
                             idleNanos,
-                            options.flushIntervalNanos() - (nowNanos - intervalStartNanos));
+                            options.flushIntervalNanos() - (nowNanos - flushIntervalStartNanos));
         }
         if (backend.flusher().isCheckpointWanted()) {
             idleNanos =
                     Math.min(
                             idleNanos,
-                            options.checkpointIntervalNanos() - (nowNanos - lastCheckpointNanos));
+                            options.checkpointIntervalNanos()
+                                    - (nowNanos - checkpointIntervalStartNanos));
         }
         return Math.max(0, idleNanos);
     }
@@ -150,28 +160,31 @@ public final class Committer {
 
     /** Does a flush if one is due. Returns the number of flushed operations. */
     public int doFlushes(long nowNanos) {
-        if (nowNanos / RECHECK_NANOS != recheckPeriod) {
-            recheckPeriod = nowNanos / RECHECK_NANOS;
-            backend.flusher().expireChecks();
+        if (nowNanos / CHECKSUM_EXPIRY_NANOS != lastExpiryPeriod) {
+            lastExpiryPeriod = nowNanos / CHECKSUM_EXPIRY_NANOS;
+            backend.flusher().expireVerifications();
         }
         if (!hasFlushIntervalBegun) {
             hasFlushIntervalBegun = true;
-            intervalStartNanos = nowNanos;
+            flushIntervalStartNanos = nowNanos;
         }
         long interval = options.flushIntervalNanos();
-        boolean isIntervalOver = isFlushTimed && nowNanos - intervalStartNanos >= interval;
+        boolean isIntervalOver =
+                isFlushTimerRunning && nowNanos - flushIntervalStartNanos >= interval;
         if (isIntervalOver && flushableOperations() == 0) {
             // Clear this before counting again, so that a later operation wakes the thread.
-            isFlushTimed = false;
+            isFlushTimerRunning = false;
         }
         int operations = flushableOperations();
         if (operations == 0) {
             return 0;
         }
-        isFlushTimed = true;
-        intervalStartNanos = currentIntervalStart(intervalStartNanos, interval, nowNanos);
-        if (isFull(operations)) {
-            intervalStartNanos = nowNanos;
+        isFlushTimerRunning = true;
+        // Keep to the fixed schedule of intervals. Only a flush that is due because of its size
+        // starts a new schedule.
+        flushIntervalStartNanos = currentIntervalStart(flushIntervalStartNanos, interval, nowNanos);
+        if (hasReachedFlushSize(operations)) {
+            flushIntervalStartNanos = nowNanos;
         } else if (!isIntervalOver) {
             return 0;
         }
@@ -206,23 +219,27 @@ public final class Committer {
     public int doCheckpoints(long nowNanos) {
         if (!hasCheckpointIntervalBegun) {
             hasCheckpointIntervalBegun = true;
-            lastCheckpointNanos = nowNanos;
+            checkpointIntervalStartNanos = nowNanos;
         }
         if (!backend.flusher().isCheckpointWanted()
                 || (flushedBytes.get() < options.checkpointBytes()
-                        && nowNanos - lastCheckpointNanos < options.checkpointIntervalNanos())) {
+                        && nowNanos - checkpointIntervalStartNanos
+                                < options.checkpointIntervalNanos())) {
             return 0;
         }
-        lastCheckpointNanos =
+        // As with flushes, only a checkpoint that is due because of its size starts a new schedule.
+        checkpointIntervalStartNanos =
                 flushedBytes.getAndSet(0) >= options.checkpointBytes()
                         ? nowNanos
                         : currentIntervalStart(
-                                lastCheckpointNanos, options.checkpointIntervalNanos(), nowNanos);
+                                checkpointIntervalStartNanos,
+                                options.checkpointIntervalNanos(),
+                                nowNanos);
         try {
             backend.flusher().checkpoint();
         } catch (DatabaseException.Corrupted e) {
-            // A damaged page has interrupted a flush of several transactions, whose first part must
-            // not become durable alone.
+            // A flush may consist of several transactions, and one such flush has met a damaged
+            // page halfway. Its first transactions must not become durable without the rest.
             backend.stopWriting(e);
             return 0;
         }

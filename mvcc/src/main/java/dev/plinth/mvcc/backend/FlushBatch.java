@@ -11,43 +11,51 @@ import dev.plinth.pagestore.WriteTransaction;
 /**
  * The changes that one flush moves from the write buffer of a {@link Backend} to the page store:
  * the new revisions, the changes of the other buckets, and the index and term of the last raft
- * entry that they include.
+ * entry that they include. {@link #commit} writes them to the page store.
  */
 final class FlushBatch {
     /**
-     * How full to make the pages of bucket {@code key}, as a fraction. New revisions only go to its
-     * end.
+     * How full to make the pages of bucket {@code key}, as a fraction. They can be almost full,
+     * because new revisions are only appended.
      */
-    private static final double FILL_PERCENT = 0.9;
+    private static final double FILL_FACTOR = 0.9;
 
     /** The parts of the write buffer with the new revisions, oldest first. */
     final RevisionSegment[] segments;
 
-    /** The consistent index: the index of the last raft entry that this batch includes. */
-    final long index;
+    /** The index of the last raft entry that this batch includes. */
+    final long consistentIndex;
 
     final int operations;
 
     /** The changes of all buckets except {@code key}. */
-    private final Overlay changes;
+    private final Overlay otherBucketChanges;
 
-    private final long term;
+    private final long consistentTerm;
 
     /** Whether the page store has the changes, although readers may not see that yet. */
     private boolean isCommitted;
 
-    FlushBatch(RevisionSegment[] segments, Overlay changes, long index, long term, int operations) {
+    FlushBatch(
+            RevisionSegment[] segments,
+            Overlay otherBucketChanges,
+            long consistentIndex,
+            long consistentTerm,
+            int operations) {
         this.segments = segments;
-        this.changes = changes;
-        this.index = index;
-        this.term = term;
+        this.otherBucketChanges = otherBucketChanges;
+        this.consistentIndex = consistentIndex;
+        this.consistentTerm = consistentTerm;
         this.operations = operations;
     }
 
     /**
      * Writes the changes and their consistent index in one transaction, unless an earlier call has
-     * done so. If a client's transaction was too large for the heap and has <em>spilled</em> to a
-     * scratch file, this takes several page-store transactions, which only become durable together.
+     * done so.
+     *
+     * <p>A client's transaction that is too large for the heap <em>spills</em> to a scratch file. A
+     * batch with such a transaction takes several page-store transactions, which only become
+     * durable together.
      */
     void commit(Database database) {
         if (isCommitted) {
@@ -99,12 +107,12 @@ final class FlushBatch {
     private void commitRemainder(Database database, int from) {
         try (WriteTransaction write = database.beginWrite()) {
             appendRevisions(write, from, segments.length);
-            SmallBuckets.write(write, changes);
-            if (index > 0) {
+            SmallBuckets.write(write, otherBucketChanges);
+            if (consistentIndex > 0) {
                 Bucket meta = Backend.bucket(write, SchemaBucket.META);
-                meta.put(MetaKeys.consistentIndex(), Bytes.ofLong(index));
-                if (term > 0) {
-                    meta.put(MetaKeys.term(), Bytes.ofLong(term));
+                meta.put(MetaKeys.consistentIndex(), Bytes.ofLong(consistentIndex));
+                if (consistentTerm > 0) {
+                    meta.put(MetaKeys.term(), Bytes.ofLong(consistentTerm));
                 }
             }
             write.commit();
@@ -113,19 +121,19 @@ final class FlushBatch {
 
     private void appendRevisions(WriteTransaction write, int from, int to) {
         Bucket bucket = Backend.bucket(write, SchemaBucket.KEY);
-        bucket.setFillPercent(FILL_PERCENT);
+        bucket.setFillPercent(FILL_FACTOR);
         // Two reusable keys. The loop overwrites their revision for each entry.
-        byte[] put = RevisionKey.encode(0, 0, /* tombstone= */ false);
-        byte[] tombstone = RevisionKey.encode(0, 0, /* tombstone= */ true);
+        byte[] putKey = RevisionKey.encode(0, 0, /* tombstone= */ false);
+        byte[] tombstoneKey = RevisionKey.encode(0, 0, /* tombstone= */ true);
         for (int i = from; i < to; i++) {
             RevisionSegment segment = segments[i];
-            // Count all entries. entriesUpTo adds 1 to its argument, so Long.MAX_VALUE could
+            // Count all entries. entryCountUpTo adds 1 to its argument, so Long.MAX_VALUE could
             // overflow.
-            int entries = segment.entriesUpTo(Long.MAX_VALUE - 1);
+            int entries = segment.entryCountUpTo(Long.MAX_VALUE - 1);
             for (int entry = 0; entry < entries; entry++) {
-                long main = segment.main(entry);
-                byte[] key = segment.isTombstone(entry) ? tombstone : put;
-                RevisionKey.write(key, main, segment.sub(entry, main));
+                long main = segment.mainRevision(entry);
+                byte[] key = segment.isTombstone(entry) ? tombstoneKey : putKey;
+                RevisionKey.write(key, main, segment.subRevision(entry, main));
                 write.append(bucket, key, segment, entry);
             }
         }

@@ -43,10 +43,10 @@ final class Flusher {
 
     /**
      * The changes of a flush that has failed, for example because the disk was full for a moment.
-     * The next flush must write them first: they are no longer among the new changes, but the raft
-     * index that it stores in the file says that they are included. Guarded by the flush lock.
+     * The next flush must write them before its own batch. Otherwise, the file would get a
+     * consistent index that covers changes which it lacks. Guarded by the flush lock.
      */
-    private @Nullable FlushBatch unfinished;
+    private @Nullable FlushBatch unfinishedBatch;
 
     /** Written with the checkpoint lock and the flush lock held. */
     private boolean isClosed;
@@ -70,7 +70,7 @@ final class Flusher {
         }
     }
 
-    ReadTransaction flushedRead() {
+    ReadTransaction flushAndBeginRead() {
         flushLock.lock();
         try {
             flushLocked();
@@ -82,9 +82,9 @@ final class Flusher {
 
     private int flushLocked() {
         try {
-            FlushBatch failed = unfinished;
+            FlushBatch failed = unfinishedBatch;
             int operations = failed == null ? 0 : write(failed);
-            FlushBatch batch = backend.seal(); // takes the buffered changes
+            FlushBatch batch = backend.takeFlushBatch(); // takes the buffered changes
             return batch == null ? operations : operations + write(batch);
         } catch (DatabaseException.Corrupted e) {
             backend.stopWriting(e);
@@ -94,26 +94,28 @@ final class Flusher {
 
     private int write(FlushBatch batch) {
         Check.that(
-                batch.index >= flushedIndex,
+                batch.consistentIndex >= flushedIndex,
                 "a flush up to entry %d follows one up to entry %d",
-                batch.index,
+                batch.consistentIndex,
                 flushedIndex);
-        unfinished = batch;
+        unfinishedBatch = batch;
         batch.commit(database);
-        flushedIndex = batch.index;
-        wantCheckpoint();
+        flushedIndex = batch.consistentIndex;
+        requestCheckpoint();
         // Let readers see the new state of the file before the changes leave the buffers.
         generations.publish(database);
-        buckets.flushed();
+        buckets.dropSealed();
         backend.revisions().drop(batch.segments.length);
-        unfinished = null;
-        // Add all revisions to the work that a start would need, which decides when the key index
-        // is saved. The bound is below the maximum because entriesUpTo adds 1 to it.
+        unfinishedBatch = null;
+        // A start would have to add these revisions to the saved key index. Count them, because the
+        // index is saved again once there are enough. The bound is below Long.MAX_VALUE because
+        // entryCountUpTo adds 1 to it.
         for (RevisionSegment segment : batch.segments) {
-            backend.indexSupport().count(segment.entriesUpTo(Long.MAX_VALUE - 1), segment.bytes());
+            backend.indexSupport()
+                    .count(segment.entryCountUpTo(Long.MAX_VALUE - 1), segment.pairBytes());
         }
         // Close the scratch files of very large transactions, unless a reader still uses them.
-        var _ = backend.revisions().closeUnreadFiles();
+        var _ = backend.revisions().closeUnusedScratchFiles();
         // Never 0, which would mean that nothing was flushed.
         return Math.max(batch.operations, 1);
     }
@@ -122,7 +124,7 @@ final class Flusher {
     void rewriteRevisions(Consumer<WriteTransaction> change) {
         flushLock.lock();
         try {
-            if (backend.isAbandoned() || backend.damage() != null) {
+            if (backend.hasAbandonedChanges() || backend.damage() != null) {
                 backend.requireUndamaged(); // if damage is the cause, throw that instead
                 throw new IllegalStateException("an entry has failed, so the file must not change");
             }
@@ -130,7 +132,7 @@ final class Flusher {
                 change.accept(write);
                 write.commit();
             }
-            wantCheckpoint();
+            requestCheckpoint();
             generations.publish(database);
         } finally {
             flushLock.unlock();
@@ -138,33 +140,34 @@ final class Flusher {
     }
 
     /** Runs one commit of a defragmentation, which only moves pages. */
-    <T> T rearrange(Supplier<T> step) {
+    <T> T commitPageMoves(Supplier<T> step) {
         flushLock.lock();
         try {
-            T done = step.get();
-            wantCheckpoint();
+            T result = step.get();
+            requestCheckpoint();
             generations.publish(database);
-            return done;
+            return result;
         } finally {
             flushLock.unlock();
         }
     }
 
-    private void wantCheckpoint() {
+    private void requestCheckpoint() {
         isCheckpointWanted = true;
+        // Wake the thread that makes checkpoints, in case it is idle.
         backend.committer().endRest();
     }
 
     /**
-     * Whether any page counts as verified, so that {@link #expireChecks} has something to do. Any
-     * thread.
+     * Whether any page has been verified against its checksum, so that {@link #expireVerifications}
+     * has something to do. Any thread.
      */
-    boolean hasChecks() {
+    boolean hasVerifiedPages() {
         return database.savesChecksums() && database.hasChecks();
     }
 
     /** Makes readers compare each page with its checksum again at its next use. Any thread. */
-    void expireChecks() {
+    void expireVerifications() {
         if (database.savesChecksums()) {
             database.expireChecks();
         }
@@ -195,8 +198,8 @@ final class Flusher {
                 index = flushedIndex;
                 // If a scratch file still has a reader, ask for another checkpoint. Nothing else
                 // would close that file, which may be large.
-                isCheckpointWanted = backend.revisions().closeUnreadFiles();
-                generations.closeUnread();
+                isCheckpointWanted = backend.revisions().closeUnusedScratchFiles();
+                generations.closeUnused();
             } finally {
                 flushLock.unlock();
             }
@@ -218,7 +221,7 @@ final class Flusher {
         return durableConsistentIndex;
     }
 
-    void onCheckpoint(LongConsumer listener) {
+    void setCheckpointListener(LongConsumer listener) {
         checkpointListener = listener;
     }
 
@@ -237,7 +240,7 @@ final class Flusher {
                         // Close the file after an error too, so that this process can open it
                         // again.
                         generations.close();
-                        backend.revisions().closeFiles();
+                        backend.revisions().closeScratchFiles();
                         isClosed = true;
                         // Wait even for read transactions that this thread has begun: another
                         // thread may still be sending a snapshot from one.

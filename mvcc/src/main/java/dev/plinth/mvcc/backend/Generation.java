@@ -28,7 +28,8 @@ public final class Generation {
                 buckets.put(bucket, found);
             }
         } catch (RuntimeException e) {
-            // A page may be damaged. The database could never close while this transaction is open.
+            // For example, a page is damaged. Close the transaction, or the database could never
+            // close.
             transaction.close();
             throw e;
         }

@@ -39,16 +39,16 @@ final class Generations {
         Generation old = newest;
         newest = new Generation(database.beginRead());
         retired.add(new RetiredGeneration(old, epochs.advance()));
-        closeUnread();
+        closeUnused();
     }
 
     /** Closes generations that no one reads any more. */
-    void closeUnread() {
+    void closeUnused() {
         if (retired.isEmpty()) {
             return;
         }
-        long minimum = epochs.minimumPinned();
-        while (!retired.isEmpty() && retired.peekFirst().epoch() <= minimum) {
+        long oldestPinnedEpoch = epochs.minimumPinned();
+        while (!retired.isEmpty() && retired.peekFirst().epoch() <= oldestPinnedEpoch) {
             retired.removeFirst().generation().close();
         }
     }

@@ -9,19 +9,20 @@ import java.util.concurrent.atomic.AtomicLong;
  * Gives the store what it needs from its {@link Backend} to save the key index in a {@link
  * SideFile} beside the database. The database stores a <em>mark</em>, a hash that identifies the
  * saved index. This class also counts the work that a start would need to bring the index up to
- * date, which tells when a save is due.
+ * date, which tells when a save is due. {@link #beginTransfer} provides the database with its saved
+ * index, to be sent to another member.
  */
 public final class IndexSupport {
     /** Adding a revision to the index takes about as long as reading this many bytes. */
-    private static final int REVISION_BYTES = 400;
+    private static final int COST_BYTES_PER_REVISION = 400;
 
-    private static final String KIND = "index";
+    private static final String SIDE_FILE_KIND = "index";
 
     private final Backend backend;
     private final Database database;
     private final long unitBytes;
     private final AtomicLong replayCost = new AtomicLong();
-    private volatile Runnable wakeUp = () -> {};
+    private volatile Runnable growthCallback = () -> {};
 
     IndexSupport(Backend backend, Database database, BackendOptions options) {
         this.backend = backend;
@@ -43,7 +44,7 @@ public final class IndexSupport {
      * as missing.
      */
     public SideFile file(int format) {
-        return database.sideFile(KIND, format);
+        return database.sideFile(SIDE_FILE_KIND, format);
     }
 
     /**
@@ -52,7 +53,7 @@ public final class IndexSupport {
      */
     public TransferCopy beginTransfer() {
         backend.forceCommit();
-        return database.beginTransfer(KIND);
+        return database.beginTransfer(SIDE_FILE_KIND);
     }
 
     /** The mark of the saved index that belongs to the database. */
@@ -70,37 +71,38 @@ public final class IndexSupport {
     }
 
     /**
-     * The unit from which the saved index derives its sizes and intervals: the bytes between two
-     * checkpoints, at most 64 MiB.
+     * The number of bytes flushed between two checkpoints, but at most 64 MiB. The size thresholds
+     * and intervals for saving the index are derived from it.
      */
     public long unitBytes() {
         return unitBytes;
     }
 
     /**
-     * The work of adding to the index all revisions that were read at the start or flushed since.
-     * It is given as the number of bytes that take equally long to read, and only grows.
+     * Estimates the total work of adding revisions to the index: those that were read at the start,
+     * and all that were flushed since. So it only grows. Its unit is the time that it takes to read
+     * one byte.
      */
     public long replayCost() {
         return replayCost.get();
     }
 
     /**
-     * Adds the work for a number of revisions, whose pairs have {@code bytes} in total, to {@link
-     * #replayCost}.
+     * Adds the work for some revisions to {@link #replayCost}. {@code bytes} is the total size of
+     * their key-value pairs.
      */
     public void count(long revisions, long bytes) {
-        long cost = revisions * REVISION_BYTES + bytes;
+        long cost = revisions * COST_BYTES_PER_REVISION + bytes;
         long before = replayCost.getAndAdd(cost);
         // Run the callback each time the cost passes a multiple of an eighth of the unit.
         long step = Math.max(1, unitBytes / 8);
         if (before / step != (before + cost) / step) {
-            wakeUp.run();
+            growthCallback.run();
         }
     }
 
     /** Sets a callback that runs, on any thread, when {@link #replayCost} has grown noticeably. */
     public void onGrowth(Runnable callback) {
-        wakeUp = callback;
+        growthCallback = callback;
     }
 }

@@ -11,9 +11,9 @@ import java.util.concurrent.Semaphore;
  * <p>A step is a short page-store transaction, like a flush of the write buffer. So a flush waits
  * for at most one step, and puts do not wait at all, because they go to the write buffer. Pages
  * that a step has freed are only reusable after a checkpoint has made the step durable. So this
- * makes checkpoints in between, even if only the arrangement of pages has changed. The file has two
- * meta pages, which describe its last two durable states. It is truncated once neither state uses
- * the pages at its end.
+ * class makes checkpoints between steps, even if no data has changed. The file has two meta pages,
+ * which describe its last two durable states. The file is truncated once neither state uses the
+ * pages at its end.
  */
 final class OnlineDefragmentation {
     /** Limits how long a flush has to wait. */
@@ -25,18 +25,18 @@ final class OnlineDefragmentation {
     private static final int PAGES_PER_CHECKPOINT = 1024;
 
     /**
-     * How many passes in a row may fail to shrink the file before we stop. Moved pages are only
-     * released once neither meta page needs their old location, and readers may be about to finish.
-     * But if a long reader keeps the old pages in use, moving would continue forever and free
-     * nothing.
+     * How many passes in a row may fail to shrink the file before we stop. A few such passes are
+     * normal: the old location of a moved page is only released once no meta page and no reader
+     * needs it. But if a long reader keeps the old pages in use, moving would continue forever and
+     * free nothing.
      */
-    private static final int IDLE_PASSES = 5;
+    private static final int PASSES_WITHOUT_GAIN_MAX = 5;
 
     /**
      * The most to truncate at a time. A file system may pass a truncation on to the device, and the
      * write-ahead log's syncs then wait for it.
      */
-    static final long CUT_BYTES_MAX = 1 << 20;
+    static final long TRUNCATE_BYTES_MAX = 1 << 20;
 
     private final Backend backend;
     private final OnlineShrink shrink;
@@ -56,15 +56,15 @@ final class OnlineDefragmentation {
         runPermit.acquireUninterruptibly();
         try {
             long pagesSinceCheckpoint = 0;
-            int idlePasses = 0;
+            int passesWithoutGain = 0;
             long smallestBytes = Long.MAX_VALUE;
             if (!isStopped) {
                 backend.flush();
             }
-            while (!isStopped && idlePasses < IDLE_PASSES) {
+            while (!isStopped && passesWithoutGain < PASSES_WITHOUT_GAIN_MAX) {
                 shrink.search(); // takes long in a large file, so flushes must not wait for it
                 OnlineShrink.Step step =
-                        backend.flusher().rearrange(() -> shrink.step(PAGES_PER_STEP));
+                        backend.flusher().commitPageMoves(() -> shrink.step(PAGES_PER_STEP));
                 pagesSinceCheckpoint += step.movedPages();
                 // Write some moved pages to the device now, so that the checkpoint has less to do.
                 var _ = backend.flusher().writeBehind();
@@ -72,7 +72,7 @@ final class OnlineDefragmentation {
                 Paced.betweenSteps(); // may pause, so that other threads get the core
                 if (step.endsPass()) {
                     long size = backend.sizeBytes();
-                    idlePasses = size < smallestBytes ? 0 : idlePasses + 1;
+                    passesWithoutGain = size < smallestBytes ? 0 : passesWithoutGain + 1;
                     smallestBytes = Math.min(smallestBytes, size);
                 }
                 if (step.endsPass() || pagesSinceCheckpoint >= PAGES_PER_CHECKPOINT) {

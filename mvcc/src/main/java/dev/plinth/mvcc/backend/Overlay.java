@@ -8,8 +8,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds the changes to the {@link SmallBuckets}, which are all buckets but {@code key}, that are
- * not in the database file yet. The backend's apply lock guards it.
+ * Holds the unflushed changes to the {@link SmallBuckets} (all buckets but {@code key}). The
+ * backend's apply lock guards it.
  */
 final class Overlay {
     /** Marks a deleted key; compared by identity. */
@@ -17,12 +17,12 @@ final class Overlay {
 
     private final Map<SchemaBucket, NavigableMap<byte[], byte[]>> changes =
             new EnumMap<>(SchemaBucket.class);
-    private int operations;
+    private int operationCount;
 
     void put(SchemaBucket bucket, byte[] key, byte[] value) {
         changes.computeIfAbsent(bucket, b -> new TreeMap<>(Arrays::compareUnsigned))
                 .put(key, value);
-        operations++;
+        operationCount++;
     }
 
     /** The value, {@link #DELETED}, or null if the key was not changed. */
@@ -57,7 +57,7 @@ final class Overlay {
     }
 
     /** Number of puts and deletions so far, including repeated ones of the same key. */
-    int operations() {
-        return operations;
+    int operationCount() {
+        return operationCount;
     }
 }

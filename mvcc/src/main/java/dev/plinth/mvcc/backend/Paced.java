@@ -1,9 +1,8 @@
 package dev.plinth.mvcc.backend;
 
 /**
- * Implemented by background threads that can pause for other threads while they go through a whole
- * database, for a hash or a defragmentation. Such work calls {@link #betweenSteps}, which does
- * nothing on other threads.
+ * A background thread that can pause during long work, such as a hash or a defragmentation, to
+ * leave its core to other threads. Such work calls {@link #betweenSteps} regularly.
  */
 public interface Paced {
     /** Pauses if other threads need the core. */

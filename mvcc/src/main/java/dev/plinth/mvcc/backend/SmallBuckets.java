@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes all buckets of a {@link Backend} except {@code key}, such as leases, users and
- * members. It keeps the changes that are not flushed yet on top of the newest generation, which is
- * the page store's content after the last flush. Call its methods with the backend's apply lock
- * held, except {@link #flushed}.
+ * members. Changes that are not flushed yet stay in memory, in an {@link Overlay}. Reads look there
+ * first, and then in the newest <em>generation</em>, which is the page store's content after the
+ * last flush. Call its methods with the backend's apply lock held, except {@link #dropSealed}.
  */
 final class SmallBuckets {
     private final Epochs epochs;
@@ -25,7 +25,7 @@ final class SmallBuckets {
     private Overlay overlay = new Overlay();
 
     /** The older changes that a flush is writing; null if there are none. */
-    private volatile @Nullable Overlay flushing;
+    private volatile @Nullable Overlay sealedOverlay;
 
     SmallBuckets(Epochs epochs, Generations generations) {
         this.epochs = epochs;
@@ -35,7 +35,7 @@ final class SmallBuckets {
     /** The value of a key, or null. */
     byte @Nullable [] get(SchemaBucket bucket, byte[] key) {
         byte[] changed = overlay.get(bucket, key);
-        Overlay older = flushing;
+        Overlay older = sealedOverlay;
         if (changed == null && older != null) {
             changed = older.get(bucket, key);
         }
@@ -60,7 +60,7 @@ final class SmallBuckets {
     /** All entries, sorted by key. */
     Map<byte[], byte[]> content(SchemaBucket bucket) {
         Map<byte[], byte[]> content = new TreeMap<>(Arrays::compareUnsigned);
-        Overlay older = flushing;
+        Overlay older = sealedOverlay;
         int ticket = epochs.pin();
         try {
             UsedPages used = new UsedPages();
@@ -95,16 +95,16 @@ final class SmallBuckets {
     }
 
     boolean isChanged() {
-        return overlay.operations() > 0;
+        return overlay.operationCount() > 0;
     }
 
     /**
      * Closes the current set of changes, which a flush will write. They remain visible until {@link
-     * #flushed}.
+     * #dropSealed}.
      */
     Overlay seal() {
         Overlay sealed = overlay;
-        flushing = sealed;
+        sealedOverlay = sealed;
         overlay = new Overlay();
         return sealed;
     }
@@ -113,8 +113,8 @@ final class SmallBuckets {
      * Forgets the sealed changes. The flushing thread calls this once they are in the newest
      * generation.
      */
-    void flushed() {
-        flushing = null;
+    void dropSealed() {
+        sealedOverlay = null;
     }
 
     /** Writes sealed changes to the page store. */

@@ -8,7 +8,8 @@ import java.util.regex.Pattern;
 
 /**
  * The schema version of a database file. Files of etcd 3.5 do not store it; later versions do, in
- * {@link MetaKeys#storageVersion}. That is the only difference between them.
+ * {@link MetaKeys#storageVersion}. That is the only difference between them. This class also
+ * detects a database's version, and migrates the database to another one.
  *
  * @param major 3
  * @param minor 5, 6 or 7
@@ -18,7 +19,8 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
     public static final StorageVersion V3_6 = new StorageVersion(3, 6);
     public static final StorageVersion V3_7 = new StorageVersion(3, 7);
 
-    private static final Pattern TEXT = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})\\.\\d{1,9}.*");
+    private static final Pattern VERSION_PATTERN =
+            Pattern.compile("(\\d{1,4})\\.(\\d{1,4})\\.\\d{1,9}.*");
 
     /** The migration is not possible. Nothing was changed. */
     public static final class MigrationException extends Exception {
@@ -28,13 +30,13 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
     }
 
     /**
-     * Determines the version of a database. If it is not stored or not readable, the version is 3.5
-     * if the file has a raft term, which etcd stores since 3.5. Otherwise it is unknown.
+     * Determines the version of a database. A file without a readable version counts as 3.5 if it
+     * has a raft term, which etcd stores since 3.5. With neither, the result is empty.
      */
     public static Optional<StorageVersion> detect(Backend backend) {
-        byte[] mark = backend.get(SchemaBucket.META, MetaKeys.storageVersion());
-        if (mark != null) {
-            Matcher matcher = TEXT.matcher(new String(mark, US_ASCII));
+        byte[] storedText = backend.get(SchemaBucket.META, MetaKeys.storageVersion());
+        if (storedText != null) {
+            Matcher matcher = VERSION_PATTERN.matcher(new String(storedText, US_ASCII));
             if (matcher.matches()) {
                 return Optional.of(
                         new StorageVersion(
@@ -49,11 +51,11 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
      * Migrates a database to another version, which only changes the stored version. Call this on
      * the thread that applies log entries.
      *
-     * @param newestInLog the lowest version that can read all entries in the log
+     * @param requiredByLog the lowest version that can read all entries in the log
      * @throws MigrationException if the current version is unknown, the target is not supported, or
      *     a downgrade's target cannot read all entries in the log
      */
-    public static void migrate(Backend backend, StorageVersion target, StorageVersion newestInLog)
+    public static void migrate(Backend backend, StorageVersion target, StorageVersion requiredByLog)
             throws MigrationException {
         StorageVersion present =
                 detect(backend)
@@ -69,11 +71,11 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
         }
         requireSupported(present);
         requireSupported(target);
-        if (target.compareTo(present) < 0 && target.compareTo(newestInLog) < 0) {
+        if (target.compareTo(present) < 0 && target.compareTo(requiredByLog) < 0) {
             throw new MigrationException(
                     ("cannot downgrade storage, WAL contains newer entries, as the target version"
                                     + " (%s) is lower than the version (%s) detected from WAL logs")
-                            .formatted(target, newestInLog));
+                            .formatted(target, requiredByLog));
         }
         backend.beginMaintenance(); // takes the lock that changes of the backend need
         try {

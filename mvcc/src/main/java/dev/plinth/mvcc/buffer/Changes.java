@@ -8,12 +8,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lists the changes of one write transaction for its watchers, in order, with their positions in
  * the write buffer. One object serves all transactions, so that the usual small ones allocate
- * nothing. For a transaction so large that it has spilled to a scratch file ({@link
- * RevisionBuffer}), this object only counts the changes, and finds them in the buffer.
+ * nothing. A very large transaction <em>spills</em> from memory to a scratch file ({@link
+ * RevisionBuffer}). This object then only counts the changes, and looks them up in the write buffer
+ * when they are needed.
  */
 public final class Changes {
     /** Arrays for more changes than this are not kept for the next transaction. */
-    static final int KEPT_MAX = 1024;
+    static final int RETAINED_CAPACITY_MAX = 1024;
 
     // For each change: its key (null if it must be parsed from the pair), its segment of the write
     // buffer, its entry there, whether it is a deletion, and the key's create revision.
@@ -21,45 +22,49 @@ public final class Changes {
     private RevisionSegment[] segments = new RevisionSegment[8];
     private int[] entries = new int[8];
     private boolean[] tombstones = new boolean[8];
-    private long[] creates = new long[8];
+    private long[] createRevisions = new long[8];
     private final KeyValueView parser = new KeyValueView();
     private int count;
 
     /** Set instead of the arrays, for a transaction that has spilled. */
-    private @Nullable RevisionBuffer buffer;
+    private @Nullable RevisionBuffer spilledBuffer;
 
     /**
      * The revision of the transaction that has spilled. The position of a change in this list is
      * its sub-revision.
      */
-    private long main;
+    private long spilledRevision;
 
     /** Removes all changes. Afterwards, this object keeps no key and no segment in memory. */
     public void clear() {
-        if (buffer == null) {
+        if (spilledBuffer == null) {
             Arrays.fill(keys, 0, count, null);
             Arrays.fill(segments, 0, count, null);
         }
-        buffer = null;
+        spilledBuffer = null;
         count = 0;
-        if (keys.length > KEPT_MAX) {
-            resize(KEPT_MAX);
+        if (keys.length > RETAINED_CAPACITY_MAX) {
+            resize(RETAINED_CAPACITY_MAX);
         }
     }
 
     /** Adds a change. Do not modify {@code key} afterwards. */
     public void add(
-            byte[] key, boolean tombstone, long create, RevisionSegment segment, int entry) {
+            byte[] key,
+            boolean tombstone,
+            long createRevision,
+            RevisionSegment segment,
+            int entry) {
         if (count == keys.length) {
             resize(count + count / 2);
         }
         // Do not keep the keys of a large delete, which would double its memory. They are parsed
         // from the buffer when needed.
-        keys[count] = tombstone && count >= KEPT_MAX ? null : key;
+        keys[count] = tombstone && count >= RETAINED_CAPACITY_MAX ? null : key;
         segments[count] = segment;
         entries[count] = entry;
         tombstones[count] = tombstone;
-        creates[count] = create;
+        createRevisions[count] = createRevision;
         count++;
     }
 
@@ -68,12 +73,12 @@ public final class Changes {
      * segments of the earlier ones, which would otherwise stay on the heap.
      */
     public void addSpilled(RevisionBuffer source, long revision) {
-        if (buffer == null) {
-            int known = count;
+        if (spilledBuffer == null) {
+            int countSoFar = count;
             clear();
-            count = known;
-            buffer = source;
-            main = revision;
+            count = countSoFar;
+            spilledBuffer = source;
+            spilledRevision = revision;
         }
         count++;
     }
@@ -83,15 +88,15 @@ public final class Changes {
      * before the change.
      */
     private RevisionSegment segment(int i) {
-        if (buffer == null) {
+        if (spilledBuffer == null) {
             return segments[i];
         }
-        RevisionSegment[] all = buffer.segments();
+        RevisionSegment[] all = spilledBuffer.segments();
         int low = 0;
         int high = all.length - 1;
         while (low < high) {
             int middle = (low + high + 1) >>> 1;
-            if (all[middle].reaches(main, i)) {
+            if (all[middle].startsAtOrBefore(spilledRevision, i)) {
                 low = middle;
             } else {
                 high = middle - 1;
@@ -101,7 +106,7 @@ public final class Changes {
     }
 
     private int entry(RevisionSegment segment, int i) {
-        return buffer == null ? entries[i] : segment.entry(main, i);
+        return spilledBuffer == null ? entries[i] : segment.entry(spilledRevision, i);
     }
 
     private KeyValueView parse(int i) {
@@ -115,7 +120,7 @@ public final class Changes {
         segments = Arrays.copyOf(segments, size);
         entries = Arrays.copyOf(entries, size);
         tombstones = Arrays.copyOf(tombstones, size);
-        creates = Arrays.copyOf(creates, size);
+        createRevisions = Arrays.copyOf(createRevisions, size);
     }
 
     /** For how many changes there is room without an allocation. */
@@ -128,12 +133,12 @@ public final class Changes {
     }
 
     public byte[] key(int i) {
-        byte[] key = buffer == null ? keys[i] : null;
+        byte[] key = spilledBuffer == null ? keys[i] : null;
         return key != null ? key : parse(i).key();
     }
 
     public boolean isTombstone(int i) {
-        if (buffer == null) {
+        if (spilledBuffer == null) {
             return tombstones[i];
         }
         RevisionSegment segment = segment(i);
@@ -141,8 +146,8 @@ public final class Changes {
     }
 
     /** The create revision of the key of change {@code i}; 0 for a deletion. */
-    public long create(int i) {
-        return buffer == null ? creates[i] : parse(i).create();
+    public long createRevision(int i) {
+        return spilledBuffer == null ? createRevisions[i] : parse(i).create();
     }
 
     /** Copies the encoded pair of change {@code i}, which has {@link #length} bytes. */

@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
  * entries. An entry is one change, identified by {@code main}, the revision of its transaction, and
  * {@code sub}, its number within that.
  *
- * <p>The apply thread appends. For a flush, the committer <em>seals</em> the segments, so that they
- * get no more entries, and drops them once the page store has them. Both change the list of
- * segments while holding this object's monitor for a few instructions. Readers get the list as an
- * immutable array.
+ * <p>The apply thread appends. The <em>committer</em> is the thread that flushes the buffer. It
+ * <em>seals</em> the segments, so that they get no more entries, and drops them once the page store
+ * has them. Both threads change the list of segments while holding this object's monitor for a few
+ * instructions. Readers get the list as an immutable array.
  *
- * <p>After {@link #spillTo}, a transaction that outgrows a limit <em>spills</em> to a scratch file:
- * one {@link SpilledSegment} replaces the segments that it has opened. Nobody has sealed those,
- * because a transaction holds the apply lock. A reader that has loaded the list before can still
- * use the replaced segments.
+ * <p>After {@link #enableSpilling}, a transaction that outgrows a limit <em>spills</em> to a
+ * scratch file: one {@link SpilledSegment} replaces the transaction's segments. The committer
+ * cannot have sealed those, because the transaction holds the apply lock. A reader that has loaded
+ * the list before can still use the replaced segments.
  */
 public final class RevisionBuffer {
     private static final RevisionSegment[] NONE = {};
@@ -44,11 +44,11 @@ public final class RevisionBuffer {
      */
     private static final int SHARED_BYTES_MIN = 1 << 10;
 
-    private static final VarHandle APPENDED;
+    private static final VarHandle APPENDED_BYTES;
 
     static {
         try {
-            APPENDED =
+            APPENDED_BYTES =
                     MethodHandles.lookup()
                             .findVarHandle(RevisionBuffer.class, "appendedBytes", long.class);
         } catch (ReflectiveOperationException e) {
@@ -59,7 +59,7 @@ public final class RevisionBuffer {
     private volatile RevisionSegment[] segments = NONE;
 
     /** The segment that gets the next entries, if it has room. */
-    private RevisionSegment open = NO_ROOM;
+    private RevisionSegment currentSegment = NO_ROOM;
 
     // How much of the last closed segment was used. This decides the next segment's size.
     private int lastSegmentBytes;
@@ -72,10 +72,9 @@ public final class RevisionBuffer {
     private int lastOffset;
 
     private volatile @Nullable ScratchSpace scratch;
-    private int spillBytes = Integer.MAX_VALUE;
+    private int spillThresholdBytes = Integer.MAX_VALUE;
 
-    /** The revision of the last transaction that has spilled. */
-    private long spilledMain = -1;
+    private long lastSpilledRevision = -1;
 
     /**
      * The part of {@link #bufferedBytes} that is in scratch files. Written with this object's
@@ -84,30 +83,32 @@ public final class RevisionBuffer {
     private volatile long spilledBytes;
 
     /**
-     * Makes a transaction spill each time its segments on the heap take {@code bytes}. Call this
-     * once, before the first append.
+     * Makes a transaction spill each time its segments on the heap reach {@code thresholdBytes}.
+     * Call this once, before the first append.
      */
-    public void spillTo(Disk disk, Path path, int bytes, Epochs epochs) {
-        spillBytes = bytes;
+    public void enableSpilling(Disk disk, Path path, int thresholdBytes, Epochs epochs) {
+        spillThresholdBytes = thresholdBytes;
         scratch = new ScratchSpace(disk, path, epochs);
     }
 
     /**
-     * Appends an entry, and leaves room for its encoded pair of {@code bytes} bytes.
+     * Appends an entry, and leaves {@code pairBytes} of room for its encoded key-value pair.
      *
      * @return the array in which the caller must write the encoded pair at {@link #lastOffset}
      * @throws dev.plinth.pagestore.error.DatabaseException.Failed if it cannot spill
      */
-    public byte[] append(long main, int sub, boolean tombstone, int bytes) {
-        if (!open.hasRoom(bytes)) {
+    public byte[] append(long main, int sub, boolean tombstone, int pairBytes) {
+        if (!currentSegment.hasRoom(pairBytes)) {
             closeSegment();
             spillIfLarge(main);
-            openSegment(new RevisionSegment(main, sub, segmentBytes(bytes), segmentEntries()));
+            openSegment(
+                    new RevisionSegment(
+                            main, sub, nextSegmentBytes(pairBytes), nextSegmentEntries()));
         }
-        lastOffset = open.append(main, tombstone, bytes);
+        lastOffset = currentSegment.append(main, tombstone, pairBytes);
         // Cheaper than a volatile write, and there is no other writer.
-        APPENDED.setRelease(this, appendedBytes + bytes);
-        return open.data();
+        APPENDED_BYTES.setRelease(this, appendedBytes + pairBytes);
+        return currentSegment.data();
     }
 
     /**
@@ -126,12 +127,12 @@ public final class RevisionBuffer {
                 && all[first - 1].firstMain == main
                 && !(all[first - 1] instanceof SpilledSegment)) {
             first--;
-            heapBytes += Math.max(all[first].capacityBytes(), all[first].bytes());
+            heapBytes += Math.max(all[first].capacityBytes(), all[first].pairBytes());
         }
-        if (heapBytes >= spillBytes) {
+        if (heapBytes >= spillThresholdBytes) {
             List<RevisionSegment> parts = Arrays.asList(all).subList(first, all.length);
             replaceLast(parts.size(), space.write(parts));
-            spilledMain = main;
+            lastSpilledRevision = main;
         }
     }
 
@@ -143,12 +144,12 @@ public final class RevisionBuffer {
         RevisionSegment[] shorter = Arrays.copyOf(segments, segments.length - count + 1);
         shorter[shorter.length - 1] = spilled;
         segments = shorter;
-        spilledBytes += spilled.bytes();
+        spilledBytes += spilled.pairBytes();
     }
 
     /** Whether the current transaction, which has this revision, has spilled. */
     public boolean hasSpilled(long main) {
-        return spilledMain == main;
+        return lastSpilledRevision == main;
     }
 
     /**
@@ -162,39 +163,45 @@ public final class RevisionBuffer {
     /**
      * Gives the last appended entry its value, which stays in the caller's array.
      *
-     * @param gap the offset in {@link #lastData} at which the value would stand within its pair
+     * @param insertionOffset the offset in {@link #lastData} at which the value would stand within
+     *     its pair
      */
-    public void share(int gap, byte[] array, int offset, int length) {
-        open.share(gap, array, offset, length);
-        APPENDED.setRelease(this, appendedBytes + array.length);
+    public void setSharedValue(int insertionOffset, byte[] array, int offset, int length) {
+        currentSegment.setSharedValue(insertionOffset, array, offset, length);
+        APPENDED_BYTES.setRelease(this, appendedBytes + array.length);
     }
 
     /**
-     * Chooses the size of the next segment. It has room for twice what the previous one got, so
-     * that a light load does not zero memory that it never uses. A long pair gets a segment of its
-     * own size, because the rest might not hold another one. If the previous segment ran out of
-     * entries at their maximum number, the next one gets only a sixteenth more bytes than that one
-     * used. The tombstones of a large delete would otherwise take twice their size.
+     * Chooses the size of the next segment. Normally, that is twice what the previous one used, so
+     * that a light load does not zero memory that it never uses. There are two exceptions:
+     *
+     * <ul>
+     *   <li>A long pair gets a segment of exactly its size, because spare room might not fit
+     *       another such pair.
+     *   <li>If the previous segment had the maximum number of entries, the next one gets only a
+     *       sixteenth more bytes than that one used. The tombstones of a large delete would
+     *       otherwise take twice their size.
+     * </ul>
      */
-    private int segmentBytes(int firstPairBytes) {
-        if (firstPairBytes > Math.min(RevisionSegment.DATA_BYTES, spillBytes) / 4) {
+    private int nextSegmentBytes(int firstPairBytes) {
+        if (firstPairBytes > Math.min(RevisionSegment.DATA_BYTES_MAX, spillThresholdBytes) / 4) {
             return firstPairBytes;
         }
         long wanted =
-                lastSegmentEntries == RevisionSegment.ENTRIES
+                lastSegmentEntries == RevisionSegment.ENTRIES_MAX
                         ? lastSegmentBytes * 17L / 16
                         : 2L * lastSegmentBytes;
         return Math.clamp(
-                wanted, Math.max(firstPairBytes, DATA_BYTES_MIN), RevisionSegment.DATA_BYTES);
+                wanted, Math.max(firstPairBytes, DATA_BYTES_MIN), RevisionSegment.DATA_BYTES_MAX);
     }
 
-    private int segmentEntries() {
-        return Math.clamp(2L * lastSegmentEntries, ENTRIES_MIN, RevisionSegment.ENTRIES);
+    private int nextSegmentEntries() {
+        return Math.clamp(2L * lastSegmentEntries, ENTRIES_MIN, RevisionSegment.ENTRIES_MAX);
     }
 
     /** Index of the last appended entry in its segment. */
     public int lastEntry() {
-        return open.entries() - 1;
+        return currentSegment.entryCount() - 1;
     }
 
     /** Where the data of the last appended entry starts in its segment. */
@@ -204,18 +211,18 @@ public final class RevisionBuffer {
 
     /** The array that {@link #append} has returned last. */
     public byte[] lastData() {
-        return open.data();
+        return currentSegment.data();
     }
 
     public RevisionSegment lastSegment() {
-        return open;
+        return currentSegment;
     }
 
     private synchronized void openSegment(RevisionSegment segment) {
-        open = segment;
+        currentSegment = segment;
         // Readers take the array without a lock, so it must be complete before they can see it.
         RevisionSegment[] longer = Arrays.copyOf(segments, segments.length + 1);
-        longer[longer.length - 1] = open;
+        longer[longer.length - 1] = currentSegment;
         segments = longer;
     }
 
@@ -242,10 +249,10 @@ public final class RevisionBuffer {
      * keep its shared arrays, which may take many megabytes.
      */
     private void closeSegment() {
-        if (open.entries() > 0) {
-            lastSegmentBytes = open.dataBytes();
-            lastSegmentEntries = open.entries();
-            open = NO_ROOM;
+        if (currentSegment.entryCount() > 0) {
+            lastSegmentBytes = currentSegment.dataBytes();
+            lastSegmentEntries = currentSegment.entryCount();
+            currentSegment = NO_ROOM;
         }
     }
 
@@ -266,8 +273,8 @@ public final class RevisionBuffer {
         long bytes = 0;
         long spilled = 0;
         for (int i = 0; i < count; i++) {
-            bytes += before[i].bytes();
-            spilled += before[i] instanceof SpilledSegment ? before[i].bytes() : 0;
+            bytes += before[i].pairBytes();
+            spilled += before[i] instanceof SpilledSegment ? before[i].pairBytes() : 0;
         }
         segments = Arrays.copyOfRange(before, count, before.length);
         droppedBytes += bytes;
@@ -277,15 +284,15 @@ public final class RevisionBuffer {
 
     /**
      * Closes the scratch files of dropped segments, unless they still have readers. Returns whether
-     * such a file is left.
+     * a file had to stay open for its readers.
      */
-    public boolean closeUnreadFiles() {
+    public boolean closeUnusedScratchFiles() {
         ScratchSpace space = scratch;
-        return space != null && space.closeUnread();
+        return space != null && space.closeUnused();
     }
 
     /** Closes all scratch files. Call this when there are no readers any more. */
-    public void closeFiles() {
+    public void closeScratchFiles() {
         ScratchSpace space = scratch;
         if (space != null) {
             space.close();

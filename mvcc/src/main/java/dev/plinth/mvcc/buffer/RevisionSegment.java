@@ -12,26 +12,27 @@ import org.jspecify.annotations.Nullable;
  * One part of the write buffer ({@link RevisionBuffer}): a series of consecutive changes, its
  * <em>entries</em>, with their encoded key-value pairs. A change has a <em>main</em> revision,
  * which is that of its transaction, and a <em>sub</em>-revision, its number within the transaction.
- * Lookup needs no search: {@code entryOfMain[main - firstMain]} is the first entry of a main
+ * Lookup needs no search: {@code firstEntryOfMain[main - firstMain]} is the first entry of a main
  * revision, and the sub-revision counts from there.
  *
  * <p>The apply thread writes to it in place. Others only read up to the revision that was published
  * to them, so plain memory accesses are sufficient, except for the counters {@code entries} and
  * {@code mains}: the apply thread changes them while others look for the end of a published
  * revision. A segment is full when it runs out of either entries or bytes, and never grows. Its own
- * data takes up to {@value #DATA_BYTES} bytes, unless it is a single long pair.
+ * data takes up to {@value #DATA_BYTES_MAX} bytes, unless it is a single long pair.
  *
- * <p>A value may be <em>shared</em>: it stays in the array in which it came, and the segment has
- * only the fields around it. A flush copies the pieces straight into the page. The first reader
- * that needs the pair in one piece joins them, and its copy takes the place of that array.
+ * <p>A value may be <em>shared</em>: it stays in the array in which it arrived, and the segment has
+ * only the pair's other fields. A flush copies these pieces straight into the page. The first
+ * reader that needs the whole pair <em>joins</em> the pieces in a new array, which the segment then
+ * keeps instead of the value's array.
  */
 public sealed class RevisionSegment implements ValueSource permits SpilledSegment {
-    static final int ENTRIES = 1024;
-    static final int DATA_BYTES = 192 << 10;
+    static final int ENTRIES_MAX = 1024;
+    static final int DATA_BYTES_MAX = 192 << 10;
 
     private static final VarHandle ENTRY_COUNT;
     private static final VarHandle MAIN_COUNT;
-    private static final VarHandle OUTSIDE_ELEMENT =
+    private static final VarHandle SOURCE_ELEMENT =
             MethodHandles.arrayElementVarHandle(Object[].class);
 
     static {
@@ -48,7 +49,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     final int firstSub;
     private final byte[] data;
     private final MemorySegment memory;
-    private final int[] entryOfMain;
+    private final int[] firstEntryOfMain;
 
     /** Where each entry begins in {@link #data}. The element after the last entry marks its end. */
     private final int[] offsets;
@@ -59,24 +60,25 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
      * The shared values, by entry. The reader of an earlier entry may see this object without
      * synchronization. That is safe, because its fields are final.
      *
-     * @param outside the value's array, or later the joined pair as a memory segment
+     * @param sources the value's array, or later the joined pair as a memory segment
      * @param offsets where the value is in its array
      * @param lengths 0 for an entry without a shared value
-     * @param gaps where the value belongs in the data
+     * @param insertionOffsets where the value belongs in the data
      */
-    private record Shared(@Nullable Object[] outside, int[] offsets, int[] lengths, int[] gaps) {
-        Shared(int entries) {
+    private record SharedValues(
+            @Nullable Object[] sources, int[] offsets, int[] lengths, int[] insertionOffsets) {
+        SharedValues(int entries) {
             this(new Object[entries], new int[entries], new int[entries], new int[entries]);
         }
     }
 
-    private static final Shared NOTHING_SHARED = new Shared(ENTRIES);
+    private static final SharedValues NOTHING_SHARED = new SharedValues(ENTRIES_MAX);
 
     /**
      * Null until the first shared value, because these arrays take more bytes per entry than most
      * tombstones do.
      */
-    private @Nullable Shared shared;
+    private @Nullable SharedValues shared;
 
     private int entries;
 
@@ -90,7 +92,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         this.firstSub = firstSub;
         this.data = new byte[dataBytes];
         this.memory = MemorySegment.ofArray(data);
-        this.entryOfMain = new int[entriesMax + 1];
+        this.firstEntryOfMain = new int[entriesMax + 1];
         this.offsets = new int[entriesMax + 1];
         this.tombstones = new boolean[entriesMax];
     }
@@ -99,26 +101,29 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         return entries < tombstones.length && data.length - offsets[entries] >= bytes;
     }
 
-    /** Gives the last entry a value that is not in the data, and belongs at {@code gap} there. */
-    void share(int gap, byte[] array, int offset, int length) {
+    /**
+     * Gives the last entry a value that stays in {@code array}. Within its pair, the value belongs
+     * at {@code insertionOffset} of {@link #data}.
+     */
+    void setSharedValue(int insertionOffset, byte[] array, int offset, int length) {
         if (shared == null) {
-            shared = new Shared(tombstones.length);
+            shared = new SharedValues(tombstones.length);
         }
         int entry = entries - 1;
-        shared.outside[entry] = array;
+        shared.sources[entry] = array;
         shared.offsets[entry] = offset;
         shared.lengths[entry] = length;
-        shared.gaps[entry] = gap;
+        shared.insertionOffsets[entry] = insertionOffset;
         sharedBytes += array.length;
     }
 
-    private Shared shared() {
-        Shared values = shared;
+    private SharedValues shared() {
+        SharedValues values = shared;
         return values == null ? NOTHING_SHARED : values;
     }
 
     /** Number of entries. Only for the apply thread. */
-    int entries() {
+    int entryCount() {
         return entries;
     }
 
@@ -130,7 +135,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     /** Appends an entry. The caller must write its data to {@link #data} at the returned offset. */
     int append(long main, boolean tombstone, int bytes) {
         if (main - firstMain == mains) { // the first entry of this main revision
-            entryOfMain[mains] = entries;
+            firstEntryOfMain[mains] = entries;
             MAIN_COUNT.setRelease(this, mains + 1);
         }
         int at = offsets[entries];
@@ -146,31 +151,30 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         return data;
     }
 
-    /** Whether the revision is in this segment or after it. */
-    public boolean reaches(long main, int sub) {
+    public boolean startsAtOrBefore(long main, int sub) {
         return main > firstMain || (main == firstMain && sub >= firstSub);
     }
 
     /** Index of the entry for a revision that this segment contains. */
     public int entry(long main, int sub) {
         int index = (int) (main - firstMain);
-        return entryOfMain[index] + (index == 0 ? sub - firstSub : sub);
+        return firstEntryOfMain[index] + (index == 0 ? sub - firstSub : sub);
     }
 
     /** The memory that has an entry's pair in one piece, at {@link #offset}. */
     public MemorySegment memory(int entry) {
-        Shared values = shared();
+        SharedValues values = shared();
         if (values.lengths[entry] == 0) {
             return memory;
         }
-        if ((Object) OUTSIDE_ELEMENT.getAcquire(values.outside, entry)
+        if ((Object) SOURCE_ELEMENT.getAcquire(values.sources, entry)
                 instanceof MemorySegment joined) {
             return joined;
         }
         // If several readers get here, each makes the same bytes.
         MemorySegment joined = MemorySegment.ofArray(new byte[length(entry)]);
         copyTo(entry, joined, 0);
-        OUTSIDE_ELEMENT.setRelease(values.outside, entry, (Object) joined);
+        SOURCE_ELEMENT.setRelease(values.sources, entry, (Object) joined);
         return joined;
     }
 
@@ -190,21 +194,26 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     @Override
     public void copyTo(int entry, MemorySegment target, long offset) {
         int start = offsets[entry];
-        Shared values = shared();
+        SharedValues values = shared();
         int valueLength = values.lengths[entry];
         if (valueLength == 0) {
             copy(data, start, target, offset, length(entry));
             return;
         }
-        Object held = OUTSIDE_ELEMENT.getAcquire(values.outside, entry);
-        if (held instanceof byte[] array) {
-            int gap = values.gaps[entry];
-            long valueAt = offset + gap - start;
-            copy(data, start, target, offset, gap - start);
+        Object source = SOURCE_ELEMENT.getAcquire(values.sources, entry);
+        if (source instanceof byte[] array) {
+            int insertionOffset = values.insertionOffsets[entry];
+            long valueAt = offset + insertionOffset - start;
+            copy(data, start, target, offset, insertionOffset - start);
             copy(array, values.offsets[entry], target, valueAt, valueLength);
-            copy(data, gap, target, valueAt + valueLength, offsets[entry + 1] - gap);
+            copy(
+                    data,
+                    insertionOffset,
+                    target,
+                    valueAt + valueLength,
+                    offsets[entry + 1] - insertionOffset);
         } else {
-            MemorySegment.copy((MemorySegment) held, 0, target, offset, length(entry));
+            MemorySegment.copy((MemorySegment) source, 0, target, offset, length(entry));
         }
     }
 
@@ -217,45 +226,45 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     }
 
     /** Number of entries with a main revision of at most {@code main}. */
-    public int entriesUpTo(long main) {
-        // Read the number of entries first. If the next revision begins meanwhile, we either see
-        // its start in the
-        // second counter or none of its entries in the first one.
+    public int entryCountUpTo(long main) {
+        // Read the number of entries first. If the next revision begins meanwhile, then either
+        // mainsSeen includes that revision, or entriesSeen includes none of its entries.
         int entriesSeen = (int) ENTRY_COUNT.getAcquire(this);
         int mainsSeen = (int) MAIN_COUNT.getAcquire(this);
         // The result is the position at which the next main revision begins.
         long index = main - firstMain + 1;
-        return index <= 0 ? 0 : index >= mainsSeen ? entriesSeen : entryOfMain[(int) index];
+        return index <= 0 ? 0 : index >= mainsSeen ? entriesSeen : firstEntryOfMain[(int) index];
     }
 
     /** Index of the first entry with a main revision of at least {@code main}. */
-    public int entryFrom(long main) {
-        return entriesUpTo(main - 1);
+    public int firstEntryFrom(long main) {
+        return entryCountUpTo(main - 1);
     }
 
     /** The main revision of an entry. */
-    public long main(int entry) {
-        int found = Arrays.binarySearch(entryOfMain, 0, (int) MAIN_COUNT.getAcquire(this), entry);
+    public long mainRevision(int entry) {
+        int found =
+                Arrays.binarySearch(firstEntryOfMain, 0, (int) MAIN_COUNT.getAcquire(this), entry);
         // If the entry is not the first of its revision, -found - 2 is the element before the
         // insertion point.
         return firstMain + (found >= 0 ? found : -found - 2);
     }
 
     /** The sub-revision of an entry, given its main revision. */
-    public int sub(int entry, long main) {
+    public int subRevision(int entry, long main) {
         int index = (int) (main - firstMain);
-        return entry - entryOfMain[index] + (index == 0 ? firstSub : 0);
+        return entry - firstEntryOfMain[index] + (index == 0 ? firstSub : 0);
     }
 
     /** Size of the pairs. A shared value counts with its whole array. */
-    public long bytes() {
+    public long pairBytes() {
         return dataBytes() + sharedBytes;
     }
 
     /** Size of the segment's own arrays, used or not. */
     public int capacityBytes() {
-        // A tombstone flag, and an element in two arrays of ints, or in four more with shared
-        // values.
+        // Each entry has a tombstone flag and an element in two arrays. Shared values add four more
+        // arrays.
         int perEntry = 1 + (shared == null ? 2 : 6) * Integer.BYTES;
         return data.length + tombstones.length * perEntry;
     }

@@ -16,9 +16,9 @@ import java.util.List;
  * heap ({@link SpilledSegment}), until a flush has moved them to the database. It is never synced,
  * because the write-ahead log already has these transactions.
  *
- * <p>The file is read through memory mappings. When it outgrows the last one, it gets another that
- * is at least twice as long, and the earlier ones stay valid. So a file of a terabyte has about
- * twenty. The lock of {@link ScratchSpace} guards this class.
+ * <p>The file is read through memory mappings. When the file outgrows the last mapping, a new one
+ * is added that is at least twice as long, and the earlier ones stay valid. So a file of a terabyte
+ * has about twenty mappings. The lock of {@link ScratchSpace} guards this class.
  */
 final class ScratchFile {
     private final DiskFile file;

@@ -9,10 +9,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates and closes the {@link ScratchFile}s to which a write buffer moves transactions that are
- * too large for the heap. A file is written until the next flush to the database begins, so at most
- * one has an open descriptor. A file is closed when that flush has dropped its segments from the
- * buffer and their last reader has gone. Any thread may use this class.
+ * Creates and closes the {@link ScratchFile}s of a write buffer. If a transaction is too large for
+ * the heap, the buffer moves its <em>segments</em> (runs of changes) to such a file. Thread-safe.
+ *
+ * <p>A file is written until the next flush to the database begins, so at most one has an open
+ * descriptor. A file is closed when that flush has dropped its segments from the buffer and their
+ * last reader has gone.
  */
 final class ScratchSpace {
     private static final long IN_USE = Long.MAX_VALUE;
@@ -25,10 +27,10 @@ final class ScratchSpace {
      * Maps each file to the epoch ({@link Epochs}) from which new readers cannot reach it, or to
      * {@link #IN_USE} while the buffer has its segments.
      */
-    private final Map<ScratchFile, Long> files = new HashMap<>();
+    private final Map<ScratchFile, Long> retiredEpochByFile = new HashMap<>();
 
     /** The file that gets the next segments; null if the next write must create one. */
-    private @Nullable ScratchFile written;
+    private @Nullable ScratchFile currentFile;
 
     ScratchSpace(Disk disk, Path path, Epochs epochs) {
         this.disk = disk;
@@ -38,11 +40,11 @@ final class ScratchSpace {
 
     /** Writes segments to the current file, and returns the one segment that replaces them. */
     synchronized SpilledSegment write(List<RevisionSegment> parts) {
-        ScratchFile file = written;
+        ScratchFile file = currentFile;
         if (file == null) {
             file = ScratchFile.create(disk, path);
-            files.put(file, IN_USE);
-            written = file;
+            retiredEpochByFile.put(file, IN_USE);
+            currentFile = file;
         }
         return SpilledSegment.of(parts, file);
     }
@@ -52,9 +54,9 @@ final class ScratchSpace {
      * file.
      */
     synchronized void seal() {
-        if (written != null) {
-            written.endWriting();
-            written = null;
+        if (currentFile != null) {
+            currentFile.endWriting();
+            currentFile = null;
         }
     }
 
@@ -63,32 +65,33 @@ final class ScratchSpace {
      * dropped the file's segments.
      */
     synchronized void retire(ScratchFile file) {
-        files.replace(file, IN_USE, epochs.advance());
+        retiredEpochByFile.replace(file, IN_USE, epochs.advance());
     }
 
     /**
      * Closes the files that no reader can reach any more. Returns whether a file is left that only
      * waits for its readers.
      */
-    synchronized boolean closeUnread() {
-        if (files.isEmpty()) {
+    synchronized boolean closeUnused() {
+        if (retiredEpochByFile.isEmpty()) {
             return false;
         }
-        long minimum = epochs.minimumPinned();
-        files.entrySet()
+        long oldestPinnedEpoch = epochs.minimumPinned();
+        retiredEpochByFile
+                .entrySet()
                 .removeIf(file -> {
-                    boolean isUnread = file.getValue() <= minimum;
-                    if (isUnread) {
+                    boolean isUnused = file.getValue() <= oldestPinnedEpoch;
+                    if (isUnused) {
                         file.getKey().close();
                     }
-                    return isUnread;
+                    return isUnused;
                 });
-        return files.values().stream().anyMatch(epoch -> epoch != IN_USE);
+        return retiredEpochByFile.values().stream().anyMatch(epoch -> epoch != IN_USE);
     }
 
     synchronized void close() {
-        files.keySet().forEach(ScratchFile::close);
-        files.clear();
-        written = null;
+        retiredEpochByFile.keySet().forEach(ScratchFile::close);
+        retiredEpochByFile.clear();
+        currentFile = null;
     }
 }

@@ -10,31 +10,40 @@ import java.util.List;
 
 /**
  * A segment of the write buffer that was moved to a {@link ScratchFile}, because its transaction is
- * too large for the heap. It has consecutive changes of that one transaction. The heap that it
- * takes does not depend on their number. Immutable. Readers must keep an epoch pinned, which keeps
- * the file from being closed.
+ * too large for the heap. Its entries are consecutive changes of that one transaction, so they
+ * share one {@code main} revision and differ in their {@code sub} revisions. Its heap use does not
+ * depend on the number of entries. Immutable. Readers must keep an epoch pinned, which keeps the
+ * file from being closed.
  *
- * <p>The segment's <em>image</em> in the file has three parts: an int for the offset of each
- * encoded pair and one for the end of the last, a byte per entry that says whether it is a
- * tombstone, and the pairs.
+ * <p>The segment's <em>image</em> in the file has three parts:
+ *
+ * <ol>
+ *   <li>an int for the offset of each key-value pair, and one for the end of the last
+ *   <li>a byte per entry that says whether it is a tombstone
+ *   <li>the encoded pairs
+ * </ol>
  */
 public final class SpilledSegment extends RevisionSegment {
     private static final ValueLayout.OfInt OFFSET = ValueLayout.JAVA_INT_UNALIGNED;
 
     private final ScratchFile file;
-    private final MemorySegment mapped;
+    private final MemorySegment mappedImage;
     private final long checksum;
-    private final int count;
-    private final long countedBytes;
+    private final int entryCount;
+    private final long replacedBytes;
 
     private SpilledSegment(
-            RevisionSegment first, ScratchFile file, MemorySegment image, int count, long bytes) {
+            RevisionSegment first,
+            ScratchFile file,
+            MemorySegment image,
+            int entryCount,
+            long replacedBytes) {
         super(first.firstMain, first.firstSub, /* dataBytes= */ 0, /* entriesMax= */ 0);
         this.file = file;
         this.checksum = checksum(image);
-        this.mapped = file.append(image);
-        this.count = count;
-        this.countedBytes = bytes;
+        this.mappedImage = file.append(image);
+        this.entryCount = entryCount;
+        this.replacedBytes = replacedBytes;
     }
 
     /**
@@ -44,11 +53,11 @@ public final class SpilledSegment extends RevisionSegment {
     static SpilledSegment of(List<RevisionSegment> parts, ScratchFile file) {
         int count = 0;
         long pairBytes = 0;
-        long countedBytes = 0;
+        long replacedBytes = 0;
         for (RevisionSegment part : parts) {
-            count += part.entries();
-            countedBytes += part.bytes();
-            for (int entry = 0; entry < part.entries(); entry++) {
+            count += part.entryCount();
+            replacedBytes += part.pairBytes();
+            for (int entry = 0; entry < part.entryCount(); entry++) {
                 pairBytes += part.length(entry);
             }
         }
@@ -60,7 +69,7 @@ public final class SpilledSegment extends RevisionSegment {
             MemorySegment image = arena.allocate(imageBytes);
             int index = 0;
             for (RevisionSegment part : parts) {
-                for (int entry = 0; entry < part.entries(); entry++, index++) {
+                for (int entry = 0; entry < part.entryCount(); entry++, index++) {
                     image.setAtIndex(OFFSET, index, at);
                     image.set(
                             ValueLayout.JAVA_BOOLEAN,
@@ -71,7 +80,7 @@ public final class SpilledSegment extends RevisionSegment {
                 }
             }
             image.setAtIndex(OFFSET, count, at);
-            return new SpilledSegment(parts.getFirst(), file, image, count, countedBytes);
+            return new SpilledSegment(parts.getFirst(), file, image, count, replacedBytes);
         }
     }
 
@@ -89,10 +98,10 @@ public final class SpilledSegment extends RevisionSegment {
      * Checks that the file still has what was written. It is never synced, so nothing else reports
      * that the kernel has failed to write a page and then dropped it.
      *
-     * @throws DatabaseException.Failed if it does not
+     * @throws DatabaseException.Failed if the content has changed
      */
     public void requireIntact() {
-        long found = checksum(mapped);
+        long found = checksum(mappedImage);
         if (found != checksum) {
             throw new DatabaseException.Failed(
                     file.path(),
@@ -112,12 +121,12 @@ public final class SpilledSegment extends RevisionSegment {
 
     @Override
     public MemorySegment memory(int entry) {
-        return mapped;
+        return mappedImage;
     }
 
     @Override
     public int offset(int entry) {
-        return mapped.getAtIndex(OFFSET, entry);
+        return mappedImage.getAtIndex(OFFSET, entry);
     }
 
     @Override
@@ -127,26 +136,26 @@ public final class SpilledSegment extends RevisionSegment {
 
     @Override
     public void copyTo(int entry, MemorySegment target, long offset) {
-        MemorySegment.copy(mapped, offset(entry), target, offset, length(entry));
+        MemorySegment.copy(mappedImage, offset(entry), target, offset, length(entry));
     }
 
     @Override
     public boolean isTombstone(int entry) {
-        return mapped.get(ValueLayout.JAVA_BOOLEAN, tombstoneFlagOffset(count, entry));
+        return mappedImage.get(ValueLayout.JAVA_BOOLEAN, tombstoneFlagOffset(entryCount, entry));
     }
 
     @Override
-    public int entriesUpTo(long main) {
-        return main < firstMain ? 0 : count;
+    public int entryCountUpTo(long main) {
+        return main < firstMain ? 0 : entryCount;
     }
 
     @Override
-    public long main(int entry) {
+    public long mainRevision(int entry) {
         return firstMain;
     }
 
     @Override
-    public int sub(int entry, long main) {
+    public int subRevision(int entry, long main) {
         return firstSub + entry;
     }
 
@@ -155,7 +164,7 @@ public final class SpilledSegment extends RevisionSegment {
      * right.
      */
     @Override
-    public long bytes() {
-        return countedBytes;
+    public long pairBytes() {
+        return replacedBytes;
     }
 }

@@ -5,7 +5,10 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
-/** Memory layouts and array accesses shared by the codecs. */
+/**
+ * Reads and writes big-endian numbers in byte arrays, and writes protobuf varints. Also has the
+ * memory layouts that the codecs share.
+ */
 public final class Bytes {
     public static final byte[] EMPTY = {};
     public static final ValueLayout.OfByte BYTE = ValueLayout.JAVA_BYTE;

@@ -12,14 +12,14 @@ import java.util.List;
  */
 public final class EventEncoder {
     // Protobuf tags: the field number times 8, plus 2 for a field with a length.
-    private static final int KV = 0x12;
-    private static final int PREV_KV = 0x1A;
+    private static final int KV_TAG = 0x12;
+    private static final int PREV_KV_TAG = 0x1A;
 
     /** The tag of {@code events}, field 11 of etcdserverpb.WatchResponse. */
-    private static final int EVENT_OF_RESPONSE = 0x5A;
+    private static final int RESPONSE_EVENTS_TAG = 0x5A;
 
     /** The type field of a deletion: its tag and its value. */
-    private static final byte[] DELETE = {0x08, 0x01};
+    private static final byte[] DELETE_TYPE_FIELD = {0x08, 0x01};
 
     private EventEncoder() {}
 
@@ -31,12 +31,12 @@ public final class EventEncoder {
     }
 
     /**
-     * Encodes the event of a put, except for its last {@code length} bytes, which the caller must
-     * fill with the pair.
+     * Encodes the event of a put, but leaves {@code length} bytes of room at the end. The caller
+     * must write the encoded pair there.
      */
     public static byte[] putWithRoom(int length) {
         byte[] event = new byte[1 + Bytes.varintSize(length) + length];
-        event[0] = KV;
+        event[0] = KV_TAG;
         Bytes.putVarint(event, 1, length);
         return event;
     }
@@ -45,8 +45,8 @@ public final class EventEncoder {
         byte[] pair = KeyValueEncoder.keyOnly(key, /* create= */ 0, revision, /* version= */ 0);
         // The type field, then the tag, length and content of kv.
         byte[] event = new byte[2 + 1 + Bytes.varintSize(pair.length) + pair.length];
-        System.arraycopy(DELETE, 0, event, 0, 2);
-        event[2] = KV;
+        System.arraycopy(DELETE_TYPE_FIELD, 0, event, 0, 2);
+        event[2] = KV_TAG;
         int position = Bytes.putVarint(event, 3, pair.length);
         System.arraycopy(pair, 0, event, position, pair.length);
         return event;
@@ -61,7 +61,7 @@ public final class EventEncoder {
         byte[] fields = new byte[size];
         int position = 0;
         for (byte[] event : events) {
-            fields[position] = EVENT_OF_RESPONSE;
+            fields[position] = RESPONSE_EVENTS_TAG;
             position = Bytes.putVarint(fields, position + 1, event.length);
             System.arraycopy(event, 0, fields, position, event.length);
             position += event.length;
@@ -82,7 +82,7 @@ public final class EventEncoder {
         int from = event.length;
         byte[] result = new byte[from + previousSize(length)];
         System.arraycopy(event, 0, result, 0, from);
-        result[from] = PREV_KV;
+        result[from] = PREV_KV_TAG;
         int position = Bytes.putVarint(result, from + 1, length);
         MemorySegment.copy(source, Bytes.BYTE, at, result, position, length);
         return result;

@@ -10,12 +10,12 @@ package dev.plinth.mvcc.codec;
  */
 public final class KeyValueEncoder {
     // Protobuf tags: the field number times 8, plus 2 for bytes or 0 for a number.
-    private static final int KEY = 0x0A;
-    private static final int CREATE = 0x10;
-    private static final int MOD = 0x18;
-    private static final int VERSION = 0x20;
-    private static final int VALUE = 0x2A;
-    private static final int LEASE = 0x30;
+    private static final int KEY_TAG = 0x0A;
+    private static final int CREATE_REVISION_TAG = 0x10;
+    private static final int MOD_REVISION_TAG = 0x18;
+    private static final int VERSION_TAG = 0x20;
+    private static final int VALUE_TAG = 0x2A;
+    private static final int LEASE_TAG = 0x30;
 
     private KeyValueEncoder() {}
 
@@ -77,17 +77,17 @@ public final class KeyValueEncoder {
             long mod,
             long version,
             int valueLength) {
-        int position = putBytes(target, at, KEY, key);
-        position = putNumber(target, position, CREATE, create);
-        position = putNumber(target, position, MOD, mod);
-        position = putNumber(target, position, VERSION, version);
+        int position = putBytes(target, at, KEY_TAG, key);
+        position = putNumber(target, position, CREATE_REVISION_TAG, create);
+        position = putNumber(target, position, MOD_REVISION_TAG, mod);
+        position = putNumber(target, position, VERSION_TAG, version);
         // The value's tag and length are encoded like a number field, and omitted for length 0.
-        return putNumber(target, position, VALUE, valueLength);
+        return putNumber(target, position, VALUE_TAG, valueLength);
     }
 
     /** Writes what comes after the bytes of a pair's value. Returns the position after it. */
     public static int writeAfterValue(byte[] target, int at, long lease) {
-        return putNumber(target, at, LEASE, lease);
+        return putNumber(target, at, LEASE_TAG, lease);
     }
 
     /** Encodes a pair without its value and lease, for a keys-only range. */

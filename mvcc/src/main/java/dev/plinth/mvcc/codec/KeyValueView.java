@@ -9,12 +9,12 @@ import java.lang.foreign.MemorySegment;
 public final class KeyValueView {
     private final ProtoReader reader = new ProtoReader();
     private MemorySegment segment = MemorySegment.NULL;
-    private long keyAt;
+    private long keyOffset;
     private int keyLength;
-    private long valueAt;
+    private long valueOffset;
     private int valueLength;
-    private long create;
-    private long mod;
+    private long createRevision;
+    private long modRevision;
     private long version;
     private long lease;
 
@@ -28,24 +28,24 @@ public final class KeyValueView {
      */
     public KeyValueView wrap(MemorySegment message, long offset, long length) {
         segment = message;
-        keyAt = valueAt = offset;
+        keyOffset = valueOffset = offset;
         keyLength = valueLength = 0;
-        create = mod = version = lease = 0;
+        createRevision = modRevision = version = lease = 0;
         reader.wrap(message, offset, length);
         // The numbers are those of the fields in mvccpb.KeyValue. bytes() reads only a length.
         while (reader.next()) {
             if (reader.is(1, ProtoReader.BYTES)) {
                 keyLength = reader.bytes();
-                keyAt = reader.position();
+                keyOffset = reader.position();
                 reader.advance(keyLength);
             } else if (reader.is(5, ProtoReader.BYTES)) {
                 valueLength = reader.bytes();
-                valueAt = reader.position();
+                valueOffset = reader.position();
                 reader.advance(valueLength);
             } else if (reader.is(2, ProtoReader.VARINT)) {
-                create = reader.varint();
+                createRevision = reader.varint();
             } else if (reader.is(3, ProtoReader.VARINT)) {
-                mod = reader.varint();
+                modRevision = reader.varint();
             } else if (reader.is(4, ProtoReader.VARINT)) {
                 version = reader.varint();
             } else if (reader.is(6, ProtoReader.VARINT)) {
@@ -63,7 +63,7 @@ public final class KeyValueView {
     }
 
     public long keyOffset() {
-        return keyAt;
+        return keyOffset;
     }
 
     public int keyLength() {
@@ -71,16 +71,16 @@ public final class KeyValueView {
     }
 
     public byte[] key() {
-        return copy(keyAt, keyLength);
+        return copy(keyOffset, keyLength);
     }
 
     public byte[] value() {
-        return copy(valueAt, valueLength);
+        return copy(valueOffset, valueLength);
     }
 
     /** Where the value begins in {@link #segment}. */
     public long valueOffset() {
-        return valueAt;
+        return valueOffset;
     }
 
     public int valueLength() {
@@ -94,12 +94,12 @@ public final class KeyValueView {
 
     /** Revision in which the key was created. */
     public long create() {
-        return create;
+        return createRevision;
     }
 
     /** Revision of this put. */
     public long mod() {
-        return mod;
+        return modRevision;
     }
 
     /** Number of puts since the key was created, including this one. */

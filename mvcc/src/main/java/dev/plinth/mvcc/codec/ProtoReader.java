@@ -75,8 +75,9 @@ public final class ProtoReader {
     }
 
     /**
-     * Reads only the length of a length-delimited field, and returns it. {@link #position()} is
-     * then the start of its content. The caller must {@link #advance} over the content.
+     * Begins a field of the wire type {@link #BYTES}: reads its length, and returns that. {@link
+     * #position()} is then the start of its content. The caller must {@link #advance} over the
+     * content.
      */
     public int bytes() {
         long length = varint();

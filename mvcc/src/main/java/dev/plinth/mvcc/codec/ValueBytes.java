@@ -1,8 +1,8 @@
 package dev.plinth.mvcc.codec;
 
 /**
- * Gives access to the value of a put, which need not be a byte array of its own. The store lets it
- * copy its bytes directly to their destination.
+ * The value of a put, which need not be a byte array of its own. The store calls {@link #copyTo} to
+ * copy the bytes directly to their destination.
  */
 public interface ValueBytes {
     int length();

@@ -6,16 +6,16 @@ import java.util.Arrays;
 
 /**
  * The children of one or two branch nodes of the {@link KeyIndex}, unpacked onto the heap for
- * building new branches. Before each child but the first, there is a separator, the lowest key that
- * can be below that child, in the form in which nodes store keys ({@link LongKeys}). A child is
- * identified by its <em>ref</em>, a reference to a block of {@link IndexMemory}. A key is
+ * building new branches. Each child but the first has a <em>separator</em>: the lowest key that its
+ * subtree may contain. Separators have the form in which nodes store keys ({@link LongKeys}). A
+ * child is identified by its <em>ref</em>, a reference to a block of {@link IndexMemory}. A key is
  * <em>live</em> unless its last change is a deletion.
  */
 final class BranchEntries {
     private int[] refs = new int[64];
 
     /** Number of live keys below each child. */
-    private int[] lives = new int[64];
+    private int[] liveCounts = new int[64];
 
     private byte[][] separators = new byte[64][];
     private int count;
@@ -38,65 +38,65 @@ final class BranchEntries {
         return refs[i];
     }
 
-    void add(byte[] separator, int ref, int live) {
-        insert(count, separator, ref, live);
+    void add(byte[] separator, int ref, int liveCount) {
+        insert(count, separator, ref, liveCount);
     }
 
-    void insert(int at, byte[] separator, int ref, int live) {
+    void insert(int at, byte[] separator, int ref, int liveCount) {
         if (count == refs.length) {
             refs = Arrays.copyOf(refs, count * 2);
-            lives = Arrays.copyOf(lives, count * 2);
+            liveCounts = Arrays.copyOf(liveCounts, count * 2);
             separators = Arrays.copyOf(separators, count * 2);
         }
         System.arraycopy(refs, at, refs, at + 1, count - at);
-        System.arraycopy(lives, at, lives, at + 1, count - at);
+        System.arraycopy(liveCounts, at, liveCounts, at + 1, count - at);
         System.arraycopy(separators, at, separators, at + 1, count - at);
         refs[at] = ref;
-        lives[at] = live;
+        liveCounts[at] = liveCount;
         separators[at] = separator;
         count++;
     }
 
-    void set(int at, int ref, int live) {
+    void set(int at, int ref, int liveCount) {
         refs[at] = ref;
-        lives[at] = live;
+        liveCounts[at] = liveCount;
     }
 
     void remove(int at) {
         System.arraycopy(refs, at + 1, refs, at, count - at - 1);
-        System.arraycopy(lives, at + 1, lives, at, count - at - 1);
+        System.arraycopy(liveCounts, at + 1, liveCounts, at, count - at - 1);
         System.arraycopy(separators, at + 1, separators, at, count - at - 1);
         count--;
     }
 
     /**
-     * Appends all children of the branch at offset {@code o} of slab {@code s}. The first one gets
+     * Appends all children of the branch at {@code offset} in {@code slab}. The first one gets
      * {@code separator}.
      */
-    void addAll(MemorySegment s, long o, byte[] separator) {
-        int children = IndexNode.count(s, o);
+    void addAll(MemorySegment slab, long offset, byte[] separator) {
+        int children = IndexNode.count(slab, offset);
         for (int i = 0; i < children; i++) {
             add(
-                    i == 0 ? separator : IndexNode.separatorOf(s, o, i),
-                    IndexNode.child(s, o, i),
-                    IndexNode.childLive(s, o, i));
+                    i == 0 ? separator : IndexNode.separatorOf(slab, offset, i),
+                    IndexNode.child(slab, offset, i),
+                    IndexNode.childLiveCount(slab, offset, i));
         }
     }
 
     /** Size of a branch with children {@code [from, to)}. */
     int branchBytes(int from, int to) {
-        int prefix = prefix(from, to);
+        int prefixLength = commonPrefixLength(from, to);
         // Each child has a reference and a number of live keys (8 bytes), and a slot with its
         // separator's offset (2 bytes). The separators' common prefix is stored once.
-        int bytes = IndexNode.HEADER_BYTES + prefix + 8 * (to - from);
+        int bytes = IndexNode.HEADER_BYTES + prefixLength + 8 * (to - from);
         for (int i = from + 1; i < to; i++) {
-            bytes += separators[i].length - prefix;
+            bytes += separators[i].length - prefixLength;
         }
         return bytes + 2 * (to - from);
     }
 
     /** Where to split so that both branches have about the same size. */
-    int middle() {
+    int splitIndex() {
         // Besides its separator, a child takes 10 bytes: reference, number of live keys, offset.
         long total = 0;
         for (int i = 0; i < count; i++) {
@@ -119,34 +119,37 @@ final class BranchEntries {
      */
     int build(int from, int to, IndexMemory memory, long stamp) {
         int count = to - from;
-        int prefix = prefix(from, to);
-        int used = branchBytes(from, to);
-        Check.that(used <= TreeNodes.NODE_MAX_BYTES, "a node of the index has %d bytes", used);
-        int ref = memory.allocate(used);
-        MemorySegment s = memory.slab(ref);
-        long o = IndexMemory.offset(ref);
-        IndexNode.writeHeader(s, o, IndexNode.BRANCH, count, used, prefix);
-        IndexNode.stamp(s, o, stamp);
-        long slots = o + IndexNode.slotsAt(/* leaf= */ false, count);
+        int prefixLength = commonPrefixLength(from, to);
+        int usedBytes = branchBytes(from, to);
+        Check.that(
+                usedBytes <= TreeNodes.NODE_MAX_BYTES,
+                "a node of the index has %d bytes",
+                usedBytes);
+        int ref = memory.allocate(usedBytes);
+        MemorySegment slab = memory.slab(ref);
+        long offset = IndexMemory.offset(ref);
+        IndexNode.writeHeader(slab, offset, IndexNode.BRANCH, count, usedBytes, prefixLength);
+        IndexNode.setStamp(slab, offset, stamp);
+        long slots = offset + IndexNode.slotsOffset(/* leaf= */ false, count);
         long at = slots + 2L * count;
-        if (prefix > 0) {
-            MemorySegment.copy(separators[from + 1], 0, s, IndexMemory.BYTE, at, prefix);
-            at += prefix;
+        if (prefixLength > 0) {
+            MemorySegment.copy(separators[from + 1], 0, slab, IndexMemory.BYTE, at, prefixLength);
+            at += prefixLength;
         }
         int live = 0;
         for (int i = 0; i < count; i++) {
-            IndexNode.child(s, o, i, refs[from + i]);
-            IndexNode.childLive(s, o, i, lives[from + i]);
-            live += lives[from + i];
-            IndexNode.slot(s, slots, i, (int) (at - o));
+            IndexNode.setChild(slab, offset, i, refs[from + i]);
+            IndexNode.setChildLiveCount(slab, offset, i, liveCounts[from + i]);
+            live += liveCounts[from + i];
+            IndexNode.setSlot(slab, slots, i, (int) (at - offset));
             if (i > 0) {
                 byte[] separator = separators[from + i];
-                int length = separator.length - prefix;
-                MemorySegment.copy(separator, prefix, s, IndexMemory.BYTE, at, length);
+                int length = separator.length - prefixLength;
+                MemorySegment.copy(separator, prefixLength, slab, IndexMemory.BYTE, at, length);
                 at += length;
             }
         }
-        IndexNode.live(s, o, live);
+        IndexNode.setLiveCount(slab, offset, live);
         return ref;
     }
 
@@ -154,10 +157,10 @@ final class BranchEntries {
      * Length of the common prefix of the separators that a branch with these children stores. With
      * fewer than three children, there is at most one separator, and no prefix.
      */
-    private int prefix(int from, int to) {
+    private int commonPrefixLength(int from, int to) {
         if (to - from < 3) {
             return 0;
         }
-        return LongKeys.commonPrefix(separators[from + 1], separators[to - 1]);
+        return LongKeys.commonPrefixLength(separators[from + 1], separators[to - 1]);
     }
 }

@@ -21,7 +21,7 @@ final class HistoryCutter {
     private final IndexMemory memory;
     private final RetiredBlocks retired;
     private final RecordCursor cursor;
-    private final RecordBuffer record = new RecordBuffer();
+    private final RecordBuffer newRecord = new RecordBuffer();
 
     /** The blocks that the search has reached, newest first. */
     private int[] blocks = new int[16];
@@ -32,10 +32,10 @@ final class HistoryCutter {
      * How many blocks stay, the last of them perhaps shortened; 0 if only revisions in the index's
      * leaf stay; -1 if no revision stays.
      */
-    private int stayingBlocks;
+    private int keptBlocks;
 
     /** Where the oldest revision that stays ends, in the last block that stays or in the leaf. */
-    private long end;
+    private long keptEndOffset;
 
     HistoryCutter(IndexMemory memory, RetiredBlocks retired) {
         this.memory = memory;
@@ -44,32 +44,32 @@ final class HistoryCutter {
     }
 
     /** Size of the shortened record; 0 if the key has no revisions left. */
-    int length() {
-        return record.length();
+    int newRecordLength() {
+        return newRecord.length();
     }
 
     /** Returns a copy of the shortened record. */
-    byte[] copy() {
-        return Arrays.copyOf(record.array(), record.length());
+    byte[] copyOfNewRecord() {
+        return Arrays.copyOf(newRecord.array(), newRecord.length());
     }
 
     /**
-     * Shortens the record at {@code [from, to)} in slab {@code s} for a compaction at revision
-     * {@code at}. Its old blocks are freed after their last reader. Returns false if all revisions
-     * stay; there is no new record then.
+     * Shortens the record at {@code [from, to)} of a slab for a compaction. Its old blocks are
+     * freed after their last reader. Returns false if all revisions stay; there is no new record
+     * then.
      */
-    boolean cut(MemorySegment s, long from, long to, long at) {
-        record.clear();
+    boolean cut(MemorySegment slab, long from, long to, long compactRevision) {
+        newRecord.clear();
         blockCount = 0;
-        stayingBlocks = -1;
-        cursor.open(s, from, to);
-        int first = cursor.overflow();
-        boolean isCut = findEnd(at);
+        keptBlocks = -1;
+        cursor.open(slab, from, to);
+        int firstBlock = cursor.overflowBlock();
+        boolean isCut = findCutPoint(compactRevision);
         if (isCut) {
-            if (stayingBlocks >= 0) {
-                shorten(s, from, to);
+            if (keptBlocks >= 0) {
+                shorten(slab, from, to);
             }
-            retireChain(first);
+            retireChain(firstBlock);
         }
         if (blocks.length > REUSED_ARRAY_LENGTH_MAX) {
             blocks = new int[16];
@@ -78,32 +78,41 @@ final class HistoryCutter {
     }
 
     /**
-     * Finds the oldest revision that stays, and sets {@link #stayingBlocks} and {@link #end} to it.
-     * All revisions after {@code at} stay. If the key changed in revision {@code at} itself, the
-     * last change there stays too, and everything back to the oldest tombstone there. Otherwise,
-     * the newest change before {@code at} stays, unless it is a tombstone.
+     * Finds the oldest revision that stays, and sets {@link #keptBlocks} and {@link #keptEndOffset}
+     * to it. These changes stay:
+     *
+     * <ul>
+     *   <li>All changes after {@code compactRevision}.
+     *   <li>If the key changed in {@code compactRevision} itself: its last change in that revision.
+     *       If that revision has tombstones of the key, also all changes from the first tombstone
+     *       on.
+     *   <li>Otherwise: the newest change before {@code compactRevision}, unless it is a tombstone.
+     * </ul>
      *
      * @return whether any revision must be dropped
      */
-    private boolean findEnd(long at) {
+    private boolean findCutPoint(long compactRevision) {
         // Skip the records whose revisions are all newer than the compaction.
-        while (cursor.skipsRecord(at)) {
+        while (cursor.canSkipRecord(compactRevision)) {
             openNextBlock();
         }
-        boolean isChangedAtCompaction = false;
+        // The loop goes from newer to older changes; cursor.main is the revision of the current
+        // one. Everything newer than the oldest change that stays is kept too.
+        boolean sawChangeAtCompaction = false;
         while (true) {
             boolean stays =
-                    cursor.main == at
-                            ? !isChangedAtCompaction || cursor.tombstone
-                            : cursor.main > at || (!isChangedAtCompaction && !cursor.tombstone);
+                    cursor.main == compactRevision
+                            ? !sawChangeAtCompaction || cursor.tombstone
+                            : cursor.main > compactRevision
+                                    || (!sawChangeAtCompaction && !cursor.tombstone);
             if (stays) {
-                stayingBlocks = blockCount;
-                end = cursor.position();
+                keptBlocks = blockCount;
+                keptEndOffset = cursor.position();
             }
-            if (cursor.main < at) {
+            if (cursor.main < compactRevision) {
                 return !stays || !cursor.isOldest();
             }
-            isChangedAtCompaction |= cursor.main == at;
+            sawChangeAtCompaction |= cursor.main == compactRevision;
             if (cursor.isOldest()) {
                 return !stays;
             }
@@ -119,51 +128,57 @@ final class HistoryCutter {
         if (blockCount == blocks.length) {
             blocks = Arrays.copyOf(blocks, blockCount * 2);
         }
-        int block = cursor.overflow();
+        int block = cursor.overflowBlock();
         blocks[blockCount++] = block;
         cursor.openBlock(block);
     }
 
     /**
      * Writes the new record with the revisions that stay. Readers may still use the old blocks, so
-     * those that stay are copied, oldest first, each with a reference to the copy before.
+     * those that stay are copied. The oldest is copied first, because each copy refers to the next
+     * older one.
      */
-    private void shorten(MemorySegment s, long from, long to) {
-        int older = 0;
-        for (int i = stayingBlocks - 1; i >= 0; i--) {
-            MemorySegment b = memory.slab(blocks[i]);
+    private void shorten(MemorySegment slab, long from, long to) {
+        int olderBlock = 0;
+        for (int i = keptBlocks - 1; i >= 0; i--) {
+            MemorySegment blockSlab = memory.slab(blocks[i]);
             long start = IndexMemory.offset(blocks[i]) + 8;
-            int length = b.get(IndexMemory.INT, start - 4);
-            copyRecord(b, start, i == stayingBlocks - 1 ? end : start + length, older);
-            older = storeInBlock();
+            int length = blockSlab.get(IndexMemory.INT, start - 4);
+            copyRecord(
+                    blockSlab,
+                    start,
+                    i == keptBlocks - 1 ? keptEndOffset : start + length,
+                    olderBlock);
+            olderBlock = storeInBlock();
         }
-        copyRecord(s, from, stayingBlocks == 0 ? end : to, older);
+        copyRecord(slab, from, keptBlocks == 0 ? keptEndOffset : to, olderBlock);
     }
 
     /**
-     * Makes the beginning of a record, {@code [from, to)}, the new record. Its reference to the
-     * block with older revisions becomes {@code older}.
+     * Copies {@code [from, to)}, the beginning of a record, into {@link #newRecord}, and makes the
+     * copy continue in {@code olderBlock}.
      */
-    private void copyRecord(MemorySegment s, long from, long to, int older) {
-        int flags = s.get(IndexMemory.BYTE, from);
+    private void copyRecord(MemorySegment slab, long from, long to, int olderBlock) {
+        int flags = slab.get(IndexMemory.BYTE, from);
         boolean hadOlder = (flags & RecordCursor.OVERFLOW) != 0;
         long rest = from + (hadOlder ? 5 : 1);
-        record.clear();
+        newRecord.clear();
         int tombstone = flags & RecordCursor.TOMBSTONE;
-        record.putByte(tombstone | (older != 0 ? RecordCursor.OVERFLOW : 0));
-        if (older != 0) {
-            record.putInt(older);
+        newRecord.putByte(tombstone | (olderBlock != 0 ? RecordCursor.OVERFLOW : 0));
+        if (olderBlock != 0) {
+            newRecord.putInt(olderBlock);
         }
-        record.put(s, rest, (int) (to - rest));
+        newRecord.put(slab, rest, (int) (to - rest));
     }
 
     /** Copies the new record to a new block, and returns the reference of that block. */
     private int storeInBlock() {
-        int block = memory.allocate(8 + record.length());
-        MemorySegment b = memory.slab(block);
+        int block = memory.allocate(8 + newRecord.length());
+        MemorySegment blockSlab = memory.slab(block);
         long at = IndexMemory.offset(block);
-        b.set(IndexMemory.INT, at + 4, record.length());
-        MemorySegment.copy(record.array(), 0, b, IndexMemory.BYTE, at + 8, record.length());
+        blockSlab.set(IndexMemory.INT, at + 4, newRecord.length());
+        MemorySegment.copy(
+                newRecord.array(), 0, blockSlab, IndexMemory.BYTE, at + 8, newRecord.length());
         return block;
     }
 
@@ -173,7 +188,7 @@ final class HistoryCutter {
         while (block != 0) {
             retired.add(block);
             cursor.openBlock(block);
-            block = cursor.overflow();
+            block = cursor.overflowBlock();
         }
     }
 }

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Fills a {@link KeyIndex} with the revisions of a database, when a store opens without a saved
- * index. They arrive in order of revision, so the loader collects them and sorts them by key. It
- * then builds the tree from the leaves up and writes each node once, instead of copying a leaf for
- * every key in it.
+ * index. The database delivers them in order of revision, so the loader collects them and sorts
+ * them by key. It then builds the tree from the leaves up and writes each node once, instead of
+ * copying a leaf for every key in it.
  *
  * <p>It uses native memory up to the given limit and, while sorting, about half as much heap. A
  * larger database takes several rounds. Each one rebuilds the leaves that it adds to, and keeps the
@@ -32,38 +32,38 @@ public final class IndexLoader implements AutoCloseable {
     private static final int BYTES_BESIDES_KEY = 33;
 
     /** A loader may use this much memory without permits from the semaphore that loaders share. */
-    static final int OWN_BYTES = 1 << 20;
+    static final int BYTES_WITHOUT_PERMITS = 1 << 20;
 
     /**
      * Room for the longest index record: one that has just reached its limit, plus one more
      * revision.
      */
-    private static final int RECORD_MAX_BYTES = RecordWriter.INLINE_MAX_BYTES + 128;
+    private static final int INDEX_RECORD_MAX_BYTES = RecordWriter.INLINE_MAX_BYTES + 128;
 
     private final KeyIndex index;
     private final int batchBytesMax;
-    private final @Nullable Semaphore sharedBytes;
+    private final @Nullable Semaphore bytePermits;
     private final Arena arena = Arena.ofConfined();
 
     /**
      * A copy of the index record to which the next revision is added. It always fits, because a
      * longer history continues in separate blocks.
      */
-    private final MemorySegment older = arena.allocate(RECORD_MAX_BYTES);
+    private final MemorySegment indexRecordCopy = arena.allocate(INDEX_RECORD_MAX_BYTES);
 
     private Arena batchArena = Arena.ofConfined();
     private MemorySegment batch;
 
     /** The offset of each record in the batch. */
-    private int[] records = new int[1024];
+    private int[] recordOffsets = new int[1024];
 
     private int count;
 
     /** How many bytes of the batch are in use. */
-    private int used;
+    private int usedBytes;
 
-    /** How many permits this loader has taken from {@link #sharedBytes}. */
-    private int borrowedBytes;
+    /** How many permits this loader has taken from {@link #bytePermits}. */
+    private int acquiredPermits;
 
     /**
      * Creates a loader that shares no memory limit with others.
@@ -71,17 +71,17 @@ public final class IndexLoader implements AutoCloseable {
      * @param batchBytesMax memory limit; a revision takes 33 bytes plus its key
      */
     public IndexLoader(KeyIndex index, int batchBytesMax) {
-        this(index, batchBytesMax, /* sharedBytes= */ null);
+        this(index, batchBytesMax, /* bytePermits= */ null);
     }
 
     /**
      * Creates a loader that may share a memory limit with others.
      *
-     * @param sharedBytes a permit for each byte that several loaders may use together. If none are
+     * @param bytePermits a permit for each byte that several loaders may use together. If none are
      *     left, this loader keeps its batch small and takes more rounds
      */
-    public IndexLoader(KeyIndex index, int batchBytesMax, @Nullable Semaphore sharedBytes) {
-        this.sharedBytes = sharedBytes;
+    public IndexLoader(KeyIndex index, int batchBytesMax, @Nullable Semaphore bytePermits) {
+        this.bytePermits = bytePermits;
         this.index = index;
         this.batchBytesMax = batchBytesMax;
         this.batch = batchArena.allocate(Math.min(FIRST_BATCH_BYTES, batchBytesMax), 8);
@@ -102,10 +102,10 @@ public final class IndexLoader implements AutoCloseable {
             boolean tombstone,
             long create,
             long version) {
-        if (!hasRoom(keyLength)) {
-            enter(); // merges the batch into the index, and empties it
+        if (!tryMakeRoom(keyLength)) {
+            mergeBatch(); // merges the batch into the index, and empties it
         }
-        if (!hasRoom(keyLength)) {
+        if (!tryMakeRoom(keyLength)) {
             // The key is too long even for an empty batch, so add it directly. All older revisions
             // are in the index by now.
             byte[] key = new byte[keyLength];
@@ -114,36 +114,36 @@ public final class IndexLoader implements AutoCloseable {
             return;
         }
 
-        if (count == records.length) {
-            records = Arrays.copyOf(records, count + (count >> 1));
+        if (count == recordOffsets.length) {
+            recordOffsets = Arrays.copyOf(recordOffsets, count + (count >> 1));
         }
-        records[count++] = used;
-        batch.set(INT, used, keyLength);
-        MemorySegment.copy(keyMemory, keyAt, batch, used + 4L, keyLength);
-        long at = used + 4L + keyLength;
+        recordOffsets[count++] = usedBytes;
+        batch.set(INT, usedBytes, keyLength);
+        MemorySegment.copy(keyMemory, keyAt, batch, usedBytes + 4L, keyLength);
+        long at = usedBytes + 4L + keyLength;
         batch.set(LONG, at, main);
         batch.set(INT, at + 8, sub);
         batch.set(BYTE, at + 12, (byte) (tombstone ? 1 : 0));
         batch.set(LONG, at + 13, create);
         batch.set(LONG, at + 21, version);
-        used += BYTES_BESIDES_KEY + keyLength;
+        usedBytes += BYTES_BESIDES_KEY + keyLength;
     }
 
     /**
      * Whether the batch has room for another revision, after growing it if the limits allow. The
      * JDK zeroes new memory, so we only allocate what we will soon use.
      */
-    private boolean hasRoom(int keyLength) {
-        long needed = (long) used + BYTES_BESIDES_KEY + keyLength;
+    private boolean tryMakeRoom(int keyLength) {
+        long needed = (long) usedBytes + BYTES_BESIDES_KEY + keyLength;
         if (needed <= batch.byteSize()) {
             return true;
         }
         int size = (int) Math.min(batchBytesMax, Math.max(needed, 2 * batch.byteSize()));
-        int more = Math.max(0, size - OWN_BYTES) - borrowedBytes;
-        if (needed > size || (sharedBytes != null && !sharedBytes.tryAcquire(more))) {
+        int morePermits = Math.max(0, size - BYTES_WITHOUT_PERMITS) - acquiredPermits;
+        if (needed > size || (bytePermits != null && !bytePermits.tryAcquire(morePermits))) {
             return false;
         }
-        borrowedBytes += more;
+        acquiredPermits += morePermits;
         grow(size);
         return true;
     }
@@ -151,7 +151,7 @@ public final class IndexLoader implements AutoCloseable {
     private void grow(int size) {
         Arena larger = Arena.ofConfined();
         MemorySegment grown = larger.allocate(size, 8);
-        MemorySegment.copy(batch, 0, grown, 0, used);
+        MemorySegment.copy(batch, 0, grown, 0, usedBytes);
         batchArena.close();
         batchArena = larger;
         batch = grown;
@@ -159,17 +159,17 @@ public final class IndexLoader implements AutoCloseable {
 
     /** Inserts everything collected so far. */
     public void finish() {
-        enter();
+        mergeBatch();
     }
 
     /** Sorts the collected batch, merges it into the index, and empties it. */
-    private void enter() {
+    private void mergeBatch() {
         if (count > 0) {
-            new KeySorter(batch, records, count).sort();
-            index.rebuild((nodes, root) -> new Merge(nodes).into(root));
+            new KeySorter(batch, recordOffsets, count).sort();
+            index.rebuild((nodes, root) -> new Merge(nodes).mergeInto(root));
         }
         count = 0;
-        used = 0;
+        usedBytes = 0;
     }
 
     /** Builds a new tree from an old one and the sorted batch. */
@@ -177,10 +177,10 @@ public final class IndexLoader implements AutoCloseable {
         private final TreeNodes nodes;
         private final TreeBuilder builder;
         private final RecordWriter writer;
-        private final LeafEntries old = new LeafEntries();
+        private final LeafEntries oldEntries = new LeafEntries();
 
         /** The first record of the batch that is not in the new tree yet. */
-        private int next;
+        private int nextRecord;
 
         Merge(TreeNodes nodes) {
             this.nodes = nodes;
@@ -189,9 +189,9 @@ public final class IndexLoader implements AutoCloseable {
         }
 
         /** Returns the new root. The old tree is gone afterwards. */
-        int into(int root) {
+        int mergeInto(int root) {
             if (root != 0) {
-                visit(root, /* lowest= */ new byte[0], /* end= */ null);
+                mergeNode(root, /* lowest= */ new byte[0], /* end= */ null);
             }
             addNewKeys(/* end= */ null);
             return builder.build();
@@ -201,26 +201,26 @@ public final class IndexLoader implements AutoCloseable {
          * Adds an old node to the new tree, merged with the revisions of the batch that belong to
          * it. Its keys are in {@code [lowest, end)}; null stands for no end.
          */
-        private void visit(int ref, byte[] lowest, byte @Nullable [] end) {
-            MemorySegment s = nodes.memory.slab(ref);
-            long o = IndexMemory.offset(ref);
-            if (!IndexNode.isLeaf(s, o)) {
+        private void mergeNode(int ref, byte[] lowest, byte @Nullable [] end) {
+            MemorySegment slab = nodes.memory.slab(ref);
+            long offset = IndexMemory.offset(ref);
+            if (!IndexNode.isLeaf(slab, offset)) {
                 BranchEntries children = new BranchEntries();
-                children.addAll(s, o, lowest);
+                children.addAll(slab, offset, lowest);
                 nodes.release(ref);
                 for (int i = 0; i < children.count(); i++) {
                     byte[] limit = i + 1 < children.count() ? children.separator(i + 1) : end;
-                    visit(children.ref(i), children.separator(i), limit);
+                    mergeNode(children.ref(i), children.separator(i), limit);
                 }
             } else if (isNextBefore(end)) {
-                old.clear();
-                old.addAll(s, o, 0, IndexNode.count(s, o));
+                oldEntries.clear();
+                oldEntries.addAll(slab, offset, 0, IndexNode.count(slab, offset));
                 nodes.release(ref);
-                builder.continueAt(lowest);
-                for (int i = 0; i < old.count(); i++) {
-                    byte[] key = old.key(i);
+                builder.setNextSeparator(lowest);
+                for (int i = 0; i < oldEntries.count(); i++) {
+                    byte[] key = oldEntries.key(i);
                     addNewKeys(key);
-                    builder.add(key, withRevisions(key, old.record(i)));
+                    builder.add(key, consumeRevisions(key, oldEntries.record(i)));
                 }
                 addNewKeys(end);
             } else {
@@ -233,21 +233,23 @@ public final class IndexLoader implements AutoCloseable {
          * for no end.
          */
         private boolean isNextBefore(byte @Nullable [] end) {
-            return next < count && (end == null || compare(end, records[next]) > 0);
+            return nextRecord < count
+                    && (end == null || compare(end, recordOffsets[nextRecord]) > 0);
         }
 
         /** Adds the batch's next keys below {@code end}, which the old tree does not have. */
         private void addNewKeys(byte @Nullable [] end) {
             while (isNextBefore(end)) {
-                byte[] key = LongKeys.store(key(records[next]), nodes);
-                long at = afterKey(records[next++]);
-                writer.first(
+                byte[] key = LongKeys.store(key(recordOffsets[nextRecord]), nodes);
+                long at = offsetAfterKey(recordOffsets[nextRecord++]);
+                // The arguments are the record's fields: main, sub, tombstone, create and version.
+                writer.writeFirst(
                         batch.get(LONG, at),
                         batch.get(INT, at + 8),
                         batch.get(BYTE, at + 12) != 0,
                         batch.get(LONG, at + 13),
                         batch.get(LONG, at + 21));
-                builder.add(key, withRevisions(key, writer.copy()));
+                builder.add(key, consumeRevisions(key, writer.copy()));
             }
         }
 
@@ -255,33 +257,33 @@ public final class IndexLoader implements AutoCloseable {
          * Compares a key in the form in which nodes store it ({@link LongKeys}) with the key of a
          * record in the batch.
          */
-        private int compare(byte[] stored, int record) {
-            int length = batch.get(INT, record);
+        private int compare(byte[] stored, int recordOffset) {
+            int length = batch.get(INT, recordOffset);
             if (LongKeys.isLong(stored.length) && LongKeys.isLong(length)) {
-                MemorySegment key = batch.asSlice(record + 4L, length);
+                MemorySegment key = batch.asSlice(recordOffset + 4L, length);
                 return -LongKeys.compare(key, 0, MemorySegment.ofArray(stored), 0, nodes.memory);
             }
-            return IndexNode.compare(stored, 0, batch, record + 4L, length);
+            return IndexNode.compare(stored, 0, batch, recordOffset + 4L, length);
         }
 
         /**
-         * Consumes the batch's next revisions as long as they are of {@code key}, and returns its
-         * index record with them added.
+         * Consumes the batch's next revisions as long as they belong to {@code key}. Returns {@code
+         * indexRecord} extended by these revisions.
          */
-        private byte[] withRevisions(byte[] key, byte[] record) {
-            byte[] newest = record;
-            while (next < count && compare(key, records[next]) == 0) {
-                long at = afterKey(records[next++]);
+        private byte[] consumeRevisions(byte[] key, byte[] indexRecord) {
+            byte[] newest = indexRecord;
+            while (nextRecord < count && compare(key, recordOffsets[nextRecord]) == 0) {
+                long at = offsetAfterKey(recordOffsets[nextRecord++]);
                 boolean tombstone = batch.get(BYTE, at + 12) != 0;
-                boolean isDead = (newest[0] & RecordCursor.TOMBSTONE) != 0;
-                if (!(tombstone && isDead)) { // a second tombstone in a row changes nothing
-                    MemorySegment.copy(newest, 0, older, BYTE, 0, newest.length);
+                boolean isDeleted = (newest[0] & RecordCursor.TOMBSTONE) != 0;
+                if (!(tombstone && isDeleted)) { // a second tombstone in a row changes nothing
+                    MemorySegment.copy(newest, 0, indexRecordCopy, BYTE, 0, newest.length);
                     long main = batch.get(LONG, at);
                     // Pass the stored create revision and version too. They cannot always be
                     // derived, because a compaction that has skipped a damaged page leaves gaps in
                     // the history.
-                    writer.next(
-                            older,
+                    writer.writeWithNewRevision(
+                            indexRecordCopy,
                             0,
                             newest.length,
                             main,
@@ -296,13 +298,13 @@ public final class IndexLoader implements AutoCloseable {
         }
     }
 
-    private long afterKey(int record) {
-        return record + 4L + batch.get(INT, record);
+    private long offsetAfterKey(int recordOffset) {
+        return recordOffset + 4L + batch.get(INT, recordOffset);
     }
 
-    private byte[] key(int record) {
-        byte[] key = new byte[batch.get(INT, record)];
-        MemorySegment.copy(batch, BYTE, record + 4L, key, 0, key.length);
+    private byte[] key(int recordOffset) {
+        byte[] key = new byte[batch.get(INT, recordOffset)];
+        MemorySegment.copy(batch, BYTE, recordOffset + 4L, key, 0, key.length);
         return key;
     }
 
@@ -311,8 +313,8 @@ public final class IndexLoader implements AutoCloseable {
     public void close() {
         batchArena.close();
         arena.close();
-        if (sharedBytes != null) {
-            sharedBytes.release(borrowedBytes);
+        if (bytePermits != null) {
+            bytePermits.release(acquiredPermits);
         }
     }
 }

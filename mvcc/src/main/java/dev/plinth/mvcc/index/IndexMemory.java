@@ -12,7 +12,7 @@ import java.util.Arrays;
  * <p>A reference is (slab number &lt;&lt; 16 | offset / 16). Slabs double up to 1 MiB and blocks
  * start at multiples of 64 bytes, so references can address 64 GiB. 0 never refers to a block.
  * Blocks have at most {@value TreeNodes#NODE_MAX_BYTES} bytes, and there is a free list for each of
- * their sizes ({@link #unit}). The first four bytes of a block contain its size.
+ * their sizes ({@link #roundingStep}). The first four bytes of a block contain its size.
  *
  * <p>One writer thread at a time. Readers only follow references of a published state.
  */
@@ -45,9 +45,9 @@ final class IndexMemory implements AutoCloseable {
     private int slabCount;
 
     // The slab that new blocks are cut from, the offset of the next block in it, and its size.
-    private int openSlab;
-    private int openOffset;
-    private int openBytes;
+    private int currentSlab;
+    private int nextBlockOffset;
+    private int currentSlabBytes;
 
     private long reservedBytes;
     private long usedBytes;
@@ -76,19 +76,20 @@ final class IndexMemory implements AutoCloseable {
     }
 
     /**
-     * Returns the unit to which a block of this size is rounded up. Large blocks have a coarse
-     * unit, so that there are few block sizes. If keys are spread evenly, the nodes of a tree grow
-     * and split at about the same time. Each size then keeps a long free list from the time when
-     * most nodes had that size. With many sizes, that reserves 54 bytes per key while 14 are in
-     * use. With few sizes, it reserves half as much.
+     * A block of this size is rounded up to a multiple of the result. Large blocks have a coarse
+     * step, so that there are only a few block sizes.
+     *
+     * <p>Many sizes would waste memory. If keys are spread evenly, all nodes grow at about the same
+     * time, and leave a long free list behind for each size that they outgrow. With many sizes, the
+     * index reserves 54 bytes per key while it uses 14. With few sizes, it reserves half as much.
      */
-    private static int unit(int bytes) {
+    private static int roundingStep(int bytes) {
         return bytes <= SMALL_MAX_BYTES ? 1 << UNIT_SHIFT : SMALL_MAX_BYTES;
     }
 
     private static int blockSize(int bytes) {
-        int unit = unit(bytes);
-        return (bytes + unit - 1) / unit * unit;
+        int step = roundingStep(bytes);
+        return (bytes + step - 1) / step * step;
     }
 
     /**
@@ -149,43 +150,43 @@ final class IndexMemory implements AutoCloseable {
         arena.close();
     }
 
-    /** Cuts a new block from the open slab, or from a new slab if it does not fit. */
+    /** Cuts a new block from the current slab, or from a new slab if it does not fit. */
     private int carve(int size) {
-        if (openOffset + size > openBytes) {
-            freeRestOfOpenSlab();
-            int slab = addSlab();
+        if (nextBlockOffset + size > currentSlabBytes) {
+            freeRestOfCurrentSlab();
+            int slab = takeSlabNumber();
             // A new slab is as large as all earlier ones together, within the limits.
             int bytes = Math.clamp(reservedBytes, firstSlabBytes, SLAB_BYTES);
             setSlab(slab, arena.allocate(bytes, 64));
             reservedBytes += bytes;
-            openBytes = bytes;
-            openSlab = slab;
+            currentSlabBytes = bytes;
+            currentSlab = slab;
             // Reference 0 means "none", so the start of the first slab stays unused.
-            openOffset = slab == 0 ? 64 : 0;
+            nextBlockOffset = slab == 0 ? 64 : 0;
         }
-        int ref = openSlab << 16 | openOffset >>> 4;
-        openOffset += size;
+        int ref = currentSlab << 16 | nextBlockOffset >>> 4;
+        nextBlockOffset += size;
         return ref;
     }
 
     /**
-     * Turns what is left of the open slab into free blocks, of sizes that {@link #allocate} uses.
+     * Turns what is left of the current slab into free blocks, of sizes that {@link #allocate}
+     * uses.
      */
-    private void freeRestOfOpenSlab() {
-        while (openOffset < openBytes) {
-            int rest = openBytes - openOffset;
-            int unit = unit(rest);
-            int size = rest / unit * unit;
-            int ref = openSlab << 16 | openOffset >>> 4;
+    private void freeRestOfCurrentSlab() {
+        while (nextBlockOffset < currentSlabBytes) {
+            int rest = currentSlabBytes - nextBlockOffset;
+            int step = roundingStep(rest);
+            int size = rest / step * step;
+            int ref = currentSlab << 16 | nextBlockOffset >>> 4;
             slab(ref).set(INT, offset(ref), size);
             usedBytes += size; // freeRetired subtracts it again
             freeRetired(ref);
-            openOffset += size;
+            nextBlockOffset += size;
         }
     }
 
-    /** Returns an unused slab number. */
-    private int addSlab() {
+    private int takeSlabNumber() {
         if (slabCount == slabsMax) {
             throw new OutOfMemoryError("the index needs more than " + slabsMax + " slabs");
         }

@@ -12,9 +12,8 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * The layout of the nodes in the {@link KeyIndex}'s B+tree, with static accessors. A node is at
- * offset {@code o} of slab {@code s}, a large piece of native memory. An accessor with a further
- * parameter for the value sets its field.
+ * The layout of the nodes in the {@link KeyIndex}'s B+tree, with static accessors. A node is at an
+ * {@code offset} in a {@code slab}, a large piece of native memory.
  *
  * <pre>
  *   0  u32  block size                 (IndexMemory's)
@@ -43,12 +42,13 @@ final class IndexNode {
     static final int BRANCH = 2;
     static final int HEADER_BYTES = 28;
 
+    // The offsets of the header's fields.
     private static final int KIND = 4;
     private static final int COUNT = 6;
     private static final int USED = 8;
     private static final int LIVE = 12;
     private static final int STAMP = 16;
-    private static final int PREFIX = 24;
+    private static final int PREFIX_LENGTH = 24;
 
     private static final ValueLayout.OfLong LONG_BIG_ENDIAN =
             ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.BIG_ENDIAN);
@@ -57,110 +57,112 @@ final class IndexNode {
 
     private IndexNode() {}
 
-    static void writeHeader(MemorySegment s, long o, int kind, int count, int used, int prefix) {
-        s.set(BYTE, o + KIND, (byte) kind);
-        s.set(SHORT, o + COUNT, (short) count);
-        s.set(INT, o + USED, used);
-        s.set(INT, o + PREFIX, prefix);
+    static void writeHeader(
+            MemorySegment slab, long offset, int kind, int count, int usedBytes, int prefixLength) {
+        slab.set(BYTE, offset + KIND, (byte) kind);
+        slab.set(SHORT, offset + COUNT, (short) count);
+        slab.set(INT, offset + USED, usedBytes);
+        slab.set(INT, offset + PREFIX_LENGTH, prefixLength);
     }
 
-    static boolean isLeaf(MemorySegment s, long o) {
-        return s.get(BYTE, o + KIND) == LEAF;
+    static boolean isLeaf(MemorySegment slab, long offset) {
+        return slab.get(BYTE, offset + KIND) == LEAF;
     }
 
-    static int count(MemorySegment s, long o) {
-        return Short.toUnsignedInt(s.get(SHORT, o + COUNT));
+    static int count(MemorySegment slab, long offset) {
+        return Short.toUnsignedInt(slab.get(SHORT, offset + COUNT));
     }
 
-    static int used(MemorySegment s, long o) {
-        return s.get(INT, o + USED);
+    static int usedBytes(MemorySegment slab, long offset) {
+        return slab.get(INT, offset + USED);
     }
 
-    static int live(MemorySegment s, long o) {
-        return s.get(INT, o + LIVE);
+    static int liveCount(MemorySegment slab, long offset) {
+        return slab.get(INT, offset + LIVE);
     }
 
-    static void live(MemorySegment s, long o, int live) {
-        s.set(INT, o + LIVE, live);
+    static void setLiveCount(MemorySegment slab, long offset, int live) {
+        slab.set(INT, offset + LIVE, live);
     }
 
-    static long stamp(MemorySegment s, long o) {
-        return s.get(LONG, o + STAMP);
+    static long stamp(MemorySegment slab, long offset) {
+        return slab.get(LONG, offset + STAMP);
     }
 
-    static void stamp(MemorySegment s, long o, long stamp) {
-        s.set(LONG, o + STAMP, stamp);
+    static void setStamp(MemorySegment slab, long offset, long stamp) {
+        slab.set(LONG, offset + STAMP, stamp);
     }
 
-    static int prefixLength(MemorySegment s, long o) {
-        return s.get(INT, o + PREFIX);
+    static int prefixLength(MemorySegment slab, long offset) {
+        return slab.get(INT, offset + PREFIX_LENGTH);
     }
 
-    static int child(MemorySegment s, long o, int i) {
-        return s.get(INT, o + HEADER_BYTES + 4L * i);
+    static int child(MemorySegment slab, long offset, int i) {
+        return slab.get(INT, offset + HEADER_BYTES + 4L * i);
     }
 
-    static void child(MemorySegment s, long o, int i, int ref) {
-        s.set(INT, o + HEADER_BYTES + 4L * i, ref);
+    static void setChild(MemorySegment slab, long offset, int i, int ref) {
+        slab.set(INT, offset + HEADER_BYTES + 4L * i, ref);
     }
 
-    static int childLive(MemorySegment s, long o, int i) {
-        return s.get(INT, o + HEADER_BYTES + 4L * (count(s, o) + i));
+    static int childLiveCount(MemorySegment slab, long offset, int i) {
+        return slab.get(INT, offset + HEADER_BYTES + 4L * (count(slab, offset) + i));
     }
 
-    static void childLive(MemorySegment s, long o, int i, int live) {
-        s.set(INT, o + HEADER_BYTES + 4L * (count(s, o) + i), live);
+    static void setChildLiveCount(MemorySegment slab, long offset, int i, int live) {
+        slab.set(INT, offset + HEADER_BYTES + 4L * (count(slab, offset) + i), live);
     }
 
     /** Offset of the slots from the node's start. */
-    static int slotsAt(boolean leaf, int count) {
+    static int slotsOffset(boolean leaf, int count) {
         return leaf ? HEADER_BYTES : HEADER_BYTES + 8 * count;
     }
 
-    static long prefixAt(MemorySegment s, long o) {
-        int count = count(s, o);
-        return o + slotsAt(isLeaf(s, o), count) + 2L * count;
+    static long prefixAt(MemorySegment slab, long offset) {
+        int count = count(slab, offset);
+        return offset + slotsOffset(isLeaf(slab, offset), count) + 2L * count;
     }
 
     /** Start of entry {@code i}. For {@code i == count}, the end of the last one. */
-    static long entryAt(MemorySegment s, long o, int i) {
-        int count = count(s, o);
+    static long entryAt(MemorySegment slab, long offset, int i) {
+        int count = count(slab, offset);
         if (i == count) {
-            return o + used(s, o);
+            return offset + usedBytes(slab, offset);
         }
-        return o + slot(s, o + slotsAt(isLeaf(s, o), count), i);
+        return offset + slot(slab, offset + slotsOffset(isLeaf(slab, offset), count), i);
     }
 
     /**
      * The offset of entry {@code i}, given where the slots begin. Searches use this so that they
      * read the header only once, because every access checks its bounds.
      */
-    private static int slot(MemorySegment s, long slots, int i) {
-        return Short.toUnsignedInt(s.get(SHORT, slots + 2L * i));
+    private static int slot(MemorySegment slab, long slots, int i) {
+        return Short.toUnsignedInt(slab.get(SHORT, slots + 2L * i));
     }
 
-    static void slot(MemorySegment s, long slots, int i, int offset) {
-        s.set(SHORT, slots + 2L * i, (short) offset);
+    static void setSlot(MemorySegment slab, long slots, int i, int entryOffset) {
+        slab.set(SHORT, slots + 2L * i, (short) entryOffset);
     }
 
-    static boolean hasPrefix(MemorySegment s, long o, byte[] key) {
-        return comparePrefix(s, o, prefixLength(s, o), key) == 0;
+    static boolean prefixMatches(MemorySegment slab, long offset, byte[] key) {
+        return comparePrefix(slab, offset, prefixLength(slab, offset), key) == 0;
     }
 
     /** Index of the leaf's first entry whose key is equal to or greater than {@code key}. */
-    static int lowerBound(IndexMemory memory, MemorySegment s, long o, byte[] key) {
-        int count = count(s, o);
-        int prefix = prefixLength(s, o);
-        int byPrefix = comparePrefix(s, o, prefix, key);
+    static int lowerBound(IndexMemory memory, MemorySegment slab, long offset, byte[] key) {
+        int count = count(slab, offset);
+        int prefixLength = prefixLength(slab, offset);
+        int byPrefix = comparePrefix(slab, offset, prefixLength, key);
         if (byPrefix != 0) {
             return byPrefix < 0 ? 0 : count;
         }
-        long slots = o + slotsAt(/* leaf= */ true, count);
+        long slots = offset + slotsOffset(/* leaf= */ true, count);
         int low = 0;
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (compareSuffix(memory, s, o + slot(s, slots, middle), key, prefix) > 0) {
+            if (compareSuffix(memory, slab, offset + slot(slab, slots, middle), key, prefixLength)
+                    > 0) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -170,32 +172,33 @@ final class IndexNode {
     }
 
     /** Whether entry {@code i} of a leaf has exactly this key. */
-    static boolean isKey(IndexMemory memory, MemorySegment s, long o, int i, byte[] key) {
-        int prefix = prefixLength(s, o);
-        return i < count(s, o)
-                && comparePrefix(s, o, prefix, key) == 0
-                && compareSuffix(memory, s, entryAt(s, o, i), key, prefix) == 0;
+    static boolean hasKeyAt(
+            IndexMemory memory, MemorySegment slab, long offset, int i, byte[] key) {
+        int prefixLength = prefixLength(slab, offset);
+        return i < count(slab, offset)
+                && comparePrefix(slab, offset, prefixLength, key) == 0
+                && compareSuffix(memory, slab, entryAt(slab, offset, i), key, prefixLength) == 0;
     }
 
     /** Index of the branch's child below which the key belongs. */
-    static int childIndex(IndexMemory memory, MemorySegment s, long o, byte[] key) {
-        int count = count(s, o);
+    static int childIndex(IndexMemory memory, MemorySegment slab, long offset, byte[] key) {
+        int count = count(slab, offset);
         if (count == 1) {
             return 0;
         }
-        int prefix = prefixLength(s, o);
-        int byPrefix = comparePrefix(s, o, prefix, key);
+        int prefixLength = prefixLength(slab, offset);
+        int byPrefix = comparePrefix(slab, offset, prefixLength, key);
         if (byPrefix != 0) {
             return byPrefix < 0 ? 0 : count - 1;
         }
-        long slots = o + slotsAt(/* leaf= */ false, count);
+        long slots = offset + slotsOffset(/* leaf= */ false, count);
         int low = 1; // the first child has no separator
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            int from = slot(s, slots, middle);
-            int to = middle + 1 == count ? used(s, o) : slot(s, slots, middle + 1);
-            if (compareStored(memory, key, prefix, s, o + from, to - from) >= 0) {
+            int from = slot(slab, slots, middle);
+            int to = middle + 1 == count ? usedBytes(slab, offset) : slot(slab, slots, middle + 1);
+            if (compareStored(memory, key, prefixLength, slab, offset + from, to - from) >= 0) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -205,18 +208,18 @@ final class IndexNode {
     }
 
     /** Compares key[from..] with bytes in a node, unsigned. */
-    static int compare(byte[] key, int from, MemorySegment s, long at, int length) {
+    static int compare(byte[] key, int from, MemorySegment slab, long at, int length) {
         int common = Math.min(key.length - from, length);
         int i = 0;
         for (; i + 8 <= common; i += 8) {
-            long x = (long) ARRAY_LONG_BIG_ENDIAN.get(key, from + i);
-            long y = s.get(LONG_BIG_ENDIAN, at + i);
-            if (x != y) {
-                return Long.compareUnsigned(x, y);
+            long keyWord = (long) ARRAY_LONG_BIG_ENDIAN.get(key, from + i);
+            long storedWord = slab.get(LONG_BIG_ENDIAN, at + i);
+            if (keyWord != storedWord) {
+                return Long.compareUnsigned(keyWord, storedWord);
             }
         }
         for (; i < common; i++) {
-            int difference = (key[from + i] & 0xFF) - (s.get(BYTE, at + i) & 0xFF);
+            int difference = (key[from + i] & 0xFF) - (slab.get(BYTE, at + i) & 0xFF);
             if (difference != 0) {
                 return difference;
             }
@@ -225,83 +228,85 @@ final class IndexNode {
     }
 
     /**
-     * Compares a key with the node's prefix, which has {@code prefix} bytes. Returns 0 if the key
-     * starts with it. Otherwise, the result is negative if the key sorts before all keys that do,
-     * and positive if it sorts after them.
+     * Compares a key with the node's prefix. Returns 0 if the key starts with the prefix.
+     * Otherwise, the result is negative if the key sorts before all keys with that prefix, and
+     * positive if it sorts after them.
      */
-    private static int comparePrefix(MemorySegment s, long o, int prefix, byte[] key) {
-        if (prefix == 0) {
+    private static int comparePrefix(
+            MemorySegment slab, long offset, int prefixLength, byte[] key) {
+        if (prefixLength == 0) {
             return 0;
         }
-        long at = prefixAt(s, o);
-        if (key.length >= prefix) {
+        long at = prefixAt(slab, offset);
+        if (key.length >= prefixLength) {
             int i = 0;
-            for (; i + 8 <= prefix; i += 8) {
-                long x = (long) ARRAY_LONG_BIG_ENDIAN.get(key, i);
-                long y = s.get(LONG_BIG_ENDIAN, at + i);
-                if (x != y) {
-                    return Long.compareUnsigned(x, y);
+            for (; i + 8 <= prefixLength; i += 8) {
+                long keyWord = (long) ARRAY_LONG_BIG_ENDIAN.get(key, i);
+                long storedWord = slab.get(LONG_BIG_ENDIAN, at + i);
+                if (keyWord != storedWord) {
+                    return Long.compareUnsigned(keyWord, storedWord);
                 }
             }
-            for (; i < prefix; i++) {
-                int difference = (key[i] & 0xFF) - (s.get(BYTE, at + i) & 0xFF);
+            for (; i < prefixLength; i++) {
+                int difference = (key[i] & 0xFF) - (slab.get(BYTE, at + i) & 0xFF);
                 if (difference != 0) {
                     return difference;
                 }
             }
             return 0;
         }
-        int order = compare(key, 0, s, at, prefix);
+        int order = compare(key, 0, slab, at, prefixLength);
         return order != 0 ? order : -1;
     }
 
     /** Compares the part of a key after the node's prefix with the suffix in a leaf's entry. */
     private static int compareSuffix(
-            IndexMemory memory, MemorySegment s, long entry, byte[] key, int prefix) {
+            IndexMemory memory, MemorySegment slab, long entry, byte[] key, int prefixLength) {
         long at = entry;
-        int length = s.get(BYTE, at++);
+        int length = slab.get(BYTE, at++);
         if (length < 0) { // a varint of several bytes
-            length = (int) RecordCursor.varintAt(s, entry);
+            length = (int) RecordCursor.varintAt(slab, entry);
             at = entry + RecordBuffer.varintSize(length);
         }
-        return compareStored(memory, key, prefix, s, at, length);
+        return compareStored(memory, key, prefixLength, slab, at, length);
     }
 
     /** Compares key[from..] with the rest of a stored key. */
     private static int compareStored(
-            IndexMemory memory, byte[] key, int from, MemorySegment s, long at, int length) {
+            IndexMemory memory, byte[] key, int from, MemorySegment slab, long at, int length) {
         return LongKeys.isLong(key.length) && LongKeys.isLong(from + length)
-                ? LongKeys.compare(MemorySegment.ofArray(key), from, s, at, memory)
-                : compare(key, from, s, at, length);
+                ? LongKeys.compare(MemorySegment.ofArray(key), from, slab, at, memory)
+                : compare(key, from, slab, at, length);
     }
 
     /** Start of the record in a leaf's entry. */
-    static long recordAt(MemorySegment s, long entry) {
-        int length = (int) RecordCursor.varintAt(s, entry);
+    static long recordAt(MemorySegment slab, long entry) {
+        int length = (int) RecordCursor.varintAt(slab, entry);
         return entry + RecordBuffer.varintSize(length) + length;
     }
 
     /** The stored key of a leaf's entry, with the prefix. */
-    static byte[] keyOf(MemorySegment s, long o, int i) {
-        long entry = entryAt(s, o, i);
-        int length = (int) RecordCursor.varintAt(s, entry);
-        return join(s, o, entry + RecordBuffer.varintSize(length), length);
+    static byte[] keyOf(MemorySegment slab, long offset, int i) {
+        long entry = entryAt(slab, offset, i);
+        int length = (int) RecordCursor.varintAt(slab, entry);
+        return joinWithPrefix(slab, offset, entry + RecordBuffer.varintSize(length), length);
     }
 
     /** The stored separator of a branch's entry, with the prefix; empty for the first. */
-    static byte[] separatorOf(MemorySegment s, long o, int i) {
+    static byte[] separatorOf(MemorySegment slab, long offset, int i) {
         if (i == 0) {
             return new byte[0];
         }
-        long entry = entryAt(s, o, i);
-        return join(s, o, entry, (int) (entryAt(s, o, i + 1) - entry));
+        long entry = entryAt(slab, offset, i);
+        return joinWithPrefix(slab, offset, entry, (int) (entryAt(slab, offset, i + 1) - entry));
     }
 
-    private static byte[] join(MemorySegment s, long o, long suffixAt, int suffixLength) {
-        int prefix = prefixLength(s, o);
-        byte[] key = new byte[prefix + suffixLength];
-        MemorySegment.copy(s, BYTE, prefixAt(s, o), key, 0, prefix);
-        MemorySegment.copy(s, BYTE, suffixAt, key, prefix, suffixLength);
+    private static byte[] joinWithPrefix(
+            MemorySegment slab, long offset, long suffixAt, int suffixLength) {
+        int prefixLength = prefixLength(slab, offset);
+        byte[] key = new byte[prefixLength + suffixLength];
+        MemorySegment.copy(slab, BYTE, prefixAt(slab, offset), key, 0, prefixLength);
+        MemorySegment.copy(slab, BYTE, suffixAt, key, prefixLength, suffixLength);
         return key;
     }
 }

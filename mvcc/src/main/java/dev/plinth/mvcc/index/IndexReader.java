@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The end of an interval is {@code null} for a single key, empty for no end, and otherwise
  * exclusive. A change is identified by {@code main}, the revision of its transaction, and {@code
- * sub}, its number within that. A node is at offset {@code o} of the memory segment {@code s}.
+ * sub}, its number within that. A node is at an {@code offset} in a {@code slab}, a large piece of
+ * native memory.
  */
 public final class IndexReader {
 
@@ -34,9 +35,9 @@ public final class IndexReader {
 
     private final KeyState state = new KeyState();
 
-    // The current key: an entry of the leaf at leafAt.
+    // The current key: an entry of the leaf at leafOffset.
     private MemorySegment leaf = MemorySegment.NULL;
-    private long leafAt;
+    private long leafOffset;
     private int entry;
 
     IndexReader(IndexMemory memory) {
@@ -49,30 +50,30 @@ public final class IndexReader {
      * then.
      */
     public boolean find(int root, byte[] key, long atRevision, KeyState out) {
-        return seekKey(root, key) && aliveAt(atRevision, out);
+        return seekKey(root, key) && readStateIfLive(atRevision, out);
     }
 
-    /** Whether the key's newest revision is this one or a later one. */
-    boolean reaches(int root, byte[] key, long main, int sub) {
+    boolean hasRevisionAtOrAfter(int root, byte[] key, long main, int sub) {
         return seekKey(root, key)
                 && (cursor.main > main || (cursor.main == main && cursor.sub >= sub));
     }
 
     /** Whether the index contains the key, live or deleted. */
-    boolean isKnown(int root, byte[] key) {
+    boolean containsKey(int root, byte[] key) {
         return seekKey(root, key);
     }
 
     /**
      * Whether the index still contains this revision of a key. Call this only after a compaction
-     * has gone through the index, which leaves each key at most one main revision up to the
-     * compaction's.
+     * has gone through the index. Each key then has at most one main revision at or below the
+     * compaction revision.
      *
-     * @param newest a cache that was created for the compaction's revision, which {@code main} must
-     *     not exceed
+     * @param cache remembers the keys' newest revisions up to the compaction revision. {@code main}
+     *     must not exceed the compaction revision
      */
-    public boolean contains(int root, byte[] key, long main, int sub, NewestRevisions newest) {
-        if (!seekKey(root, key) || !newest.mayBeNewest(cursor, key, main) || !cursor.seek(main)) {
+    public boolean containsRevision(
+            int root, byte[] key, long main, int sub, NewestRevisions cache) {
+        if (!seekKey(root, key) || !cache.mayBeNewest(cursor, key, main) || !cursor.seek(main)) {
             return false;
         }
         do {
@@ -87,14 +88,15 @@ public final class IndexReader {
      * Whether a compaction would keep {@code (main, sub)} as the key's state, so that HashKV
      * includes it. That is the newest revision up to the compaction's, unless it is a tombstone.
      *
-     * @param newest a cache that was created for the compaction's revision, and supplies that
-     *     revision
+     * @param cache remembers the keys' newest revisions up to the compaction revision, which this
+     *     method also takes from it
      */
-    public boolean keeps(int root, byte[] key, long main, int sub, NewestRevisions newest) {
-        long at = newest.at;
+    public boolean isKeptByCompaction(
+            int root, byte[] key, long main, int sub, NewestRevisions cache) {
+        long compactRevision = cache.upToRevision;
         if (!seekKey(root, key)
-                || !newest.mayBeNewest(cursor, key, main)
-                || !cursor.seek(at)
+                || !cache.mayBeNewest(cursor, key, main)
+                || !cursor.seek(compactRevision)
                 || cursor.tombstone) {
             return false;
         }
@@ -102,8 +104,8 @@ public final class IndexReader {
             return false;
         }
         // If the key was deleted and created again in that revision, etcd keeps the tombstone.
-        while (cursor.main == at && cursor.next()) {
-            if (cursor.main == at && cursor.tombstone) {
+        while (cursor.main == compactRevision && cursor.next()) {
+            if (cursor.main == compactRevision && cursor.tombstone) {
                 return false;
             }
         }
@@ -111,15 +113,17 @@ public final class IndexReader {
     }
 
     /** Whether any key, live or deleted, has a main revision of at most {@code main}. */
-    public boolean knowsUpTo(int root, long main) {
+    public boolean hasAnyRevisionUpTo(int root, long main) {
         if (root == 0) {
             return false;
         }
-        MemorySegment s = memory.slab(root);
-        long o = IndexMemory.offset(root);
-        boolean isLeaf = IndexNode.isLeaf(s, o);
-        for (int i = 0; i < IndexNode.count(s, o); i++) {
-            if (isLeaf ? seekEntry(s, o, i, main) : knowsUpTo(IndexNode.child(s, o, i), main)) {
+        MemorySegment slab = memory.slab(root);
+        long offset = IndexMemory.offset(root);
+        boolean isLeaf = IndexNode.isLeaf(slab, offset);
+        for (int i = 0; i < IndexNode.count(slab, offset); i++) {
+            if (isLeaf
+                    ? seekEntry(slab, offset, i, main)
+                    : hasAnyRevisionUpTo(IndexNode.child(slab, offset, i), main)) {
                 return true;
             }
         }
@@ -130,9 +134,9 @@ public final class IndexReader {
      * Makes entry {@code i} of a leaf the current key. Returns whether it has a revision of at most
      * {@code main}.
      */
-    private boolean seekEntry(MemorySegment s, long o, int i, long main) {
-        leaf = s;
-        leafAt = o;
+    private boolean seekEntry(MemorySegment slab, long offset, int i, long main) {
+        leaf = slab;
+        leafOffset = offset;
         entry = i;
         openEntry();
         return cursor.seek(main);
@@ -142,7 +146,7 @@ public final class IndexReader {
     public void scan(
             int root, byte[] key, byte @Nullable [] end, long atRevision, Visitor visitor) {
         if (end == null) {
-            if (seekKey(root, key) && aliveAt(atRevision, state)) {
+            if (seekKey(root, key) && readStateIfLive(atRevision, state)) {
                 visitor.visit(this, state);
             }
         } else if (root != 0) {
@@ -177,7 +181,7 @@ public final class IndexReader {
 
     /** A copy of the current key. */
     public byte[] currentKey() {
-        return LongKeys.load(IndexNode.keyOf(leaf, leafAt, entry), memory);
+        return LongKeys.load(IndexNode.keyOf(leaf, leafOffset, entry), memory);
     }
 
     /**
@@ -190,35 +194,35 @@ public final class IndexReader {
         }
         int ref = root;
         while (true) {
-            MemorySegment s = memory.slab(ref);
-            long o = IndexMemory.offset(ref);
-            if (IndexNode.isLeaf(s, o)) {
-                leaf = s;
-                leafAt = o;
-                entry = IndexNode.lowerBound(memory, s, o, key);
-                if (!IndexNode.isKey(memory, s, o, entry, key)) {
+            MemorySegment slab = memory.slab(ref);
+            long offset = IndexMemory.offset(ref);
+            if (IndexNode.isLeaf(slab, offset)) {
+                leaf = slab;
+                leafOffset = offset;
+                entry = IndexNode.lowerBound(memory, slab, offset, key);
+                if (!IndexNode.hasKeyAt(memory, slab, offset, entry, key)) {
                     return false;
                 }
                 openEntry();
                 return true;
             }
-            ref = IndexNode.child(s, o, IndexNode.childIndex(memory, s, o, key));
+            ref = IndexNode.child(slab, offset, IndexNode.childIndex(memory, slab, offset, key));
         }
     }
 
     private void openEntry() {
-        long at = IndexNode.recordAt(leaf, IndexNode.entryAt(leaf, leafAt, entry));
-        cursor.open(leaf, at, IndexNode.entryAt(leaf, leafAt, entry + 1));
+        long at = IndexNode.recordAt(leaf, IndexNode.entryAt(leaf, leafOffset, entry));
+        cursor.open(leaf, at, IndexNode.entryAt(leaf, leafOffset, entry + 1));
     }
 
     /** Whether the current key exists at a revision. If so, writes its state to {@code out}. */
-    private boolean aliveAt(long atRevision, KeyState out) {
+    private boolean readStateIfLive(long atRevision, KeyState out) {
         if (!cursor.seek(atRevision) || cursor.tombstone) {
             return false;
         }
-        out.mod = cursor.main;
-        out.sub = cursor.sub;
-        out.create = cursor.create;
+        out.modRevision = cursor.main;
+        out.subRevision = cursor.sub;
+        out.createRevision = cursor.create;
         out.version = cursor.version;
         return true;
     }
@@ -233,17 +237,17 @@ public final class IndexReader {
             byte @Nullable [] high,
             long atRevision,
             Visitor visitor) {
-        MemorySegment s = memory.slab(ref);
-        long o = IndexMemory.offset(ref);
-        if (!IndexNode.isLeaf(s, o)) {
-            int first = low == null ? 0 : IndexNode.childIndex(memory, s, o, low);
+        MemorySegment slab = memory.slab(ref);
+        long offset = IndexMemory.offset(ref);
+        if (!IndexNode.isLeaf(slab, offset)) {
+            int first = low == null ? 0 : IndexNode.childIndex(memory, slab, offset, low);
             int last =
                     high == null
-                            ? IndexNode.count(s, o) - 1
-                            : IndexNode.childIndex(memory, s, o, high);
+                            ? IndexNode.count(slab, offset) - 1
+                            : IndexNode.childIndex(memory, slab, offset, high);
             for (int i = first; i <= last; i++) {
                 if (!scanNode(
-                        IndexNode.child(s, o, i),
+                        IndexNode.child(slab, offset, i),
                         i == first ? low : null,
                         i == last ? high : null,
                         atRevision,
@@ -253,14 +257,17 @@ public final class IndexReader {
             }
             return true;
         }
-        int from = low == null ? 0 : IndexNode.lowerBound(memory, s, o, low);
-        int to = high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(memory, s, o, high);
+        int from = low == null ? 0 : IndexNode.lowerBound(memory, slab, offset, low);
+        int to =
+                high == null
+                        ? IndexNode.count(slab, offset)
+                        : IndexNode.lowerBound(memory, slab, offset, high);
         for (int i = from; i < to; i++) {
-            leaf = s;
-            leafAt = o;
+            leaf = slab;
+            leafOffset = offset;
             entry = i;
             openEntry();
-            if (aliveAt(atRevision, state) && !visitor.visit(this, state)) {
+            if (readStateIfLive(atRevision, state) && !visitor.visit(this, state)) {
                 return false;
             }
         }
@@ -269,34 +276,38 @@ public final class IndexReader {
 
     /** Counts the live keys in {@code [low, high)} below a node; null stands for no bound. */
     private long countNode(int ref, byte @Nullable [] low, byte @Nullable [] high) {
-        MemorySegment s = memory.slab(ref);
-        long o = IndexMemory.offset(ref);
+        MemorySegment slab = memory.slab(ref);
+        long offset = IndexMemory.offset(ref);
         if (low == null && high == null) {
-            return IndexNode.live(s, o);
+            return IndexNode.liveCount(slab, offset);
         }
         long count = 0;
-        if (IndexNode.isLeaf(s, o)) {
-            int from = low == null ? 0 : IndexNode.lowerBound(memory, s, o, low);
+        if (IndexNode.isLeaf(slab, offset)) {
+            int from = low == null ? 0 : IndexNode.lowerBound(memory, slab, offset, low);
             int to =
-                    high == null ? IndexNode.count(s, o) : IndexNode.lowerBound(memory, s, o, high);
+                    high == null
+                            ? IndexNode.count(slab, offset)
+                            : IndexNode.lowerBound(memory, slab, offset, high);
             for (int i = from; i < to; i++) {
-                long record = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
-                if ((s.get(IndexMemory.BYTE, record) & RecordCursor.TOMBSTONE) == 0) {
+                long record = IndexNode.recordAt(slab, IndexNode.entryAt(slab, offset, i));
+                if ((slab.get(IndexMemory.BYTE, record) & RecordCursor.TOMBSTONE) == 0) {
                     count++;
                 }
             }
             return count;
         }
-        int first = low == null ? 0 : IndexNode.childIndex(memory, s, o, low);
+        int first = low == null ? 0 : IndexNode.childIndex(memory, slab, offset, low);
         int last =
-                high == null ? IndexNode.count(s, o) - 1 : IndexNode.childIndex(memory, s, o, high);
+                high == null
+                        ? IndexNode.count(slab, offset) - 1
+                        : IndexNode.childIndex(memory, slab, offset, high);
         for (int i = first; i <= last; i++) {
-            boolean whole = (i != first || low == null) && (i != last || high == null);
+            boolean isFullyInRange = (i != first || low == null) && (i != last || high == null);
             count +=
-                    whole
-                            ? IndexNode.childLive(s, o, i)
+                    isFullyInRange
+                            ? IndexNode.childLiveCount(slab, offset, i)
                             : countNode(
-                                    IndexNode.child(s, o, i),
+                                    IndexNode.child(slab, offset, i),
                                     i == first ? low : null,
                                     i == last ? high : null);
         }

@@ -7,7 +7,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 
 /**
- * Sorts the revisions that {@link IndexLoader} has collected by their keys. Each is a record in
+ * Sorts by key the revisions that {@link IndexLoader} has collected. Each revision is a record in
  * native memory. Records with equal keys keep their order.
  *
  * <p>A record is identified by its offset, and begins with four bytes for the key's length, then
@@ -20,10 +20,10 @@ import java.nio.ByteOrder;
  */
 final class KeySorter {
     /** For fewer records than this, comparing whole keys is faster than a radix sort. */
-    private static final int COMPARE_BELOW = 512;
+    private static final int RADIX_SORT_RECORDS_MIN = 512;
 
     private static final int DIGIT_BITS = 16;
-    private static final int DIGITS = 1 << DIGIT_BITS;
+    private static final int RADIX = 1 << DIGIT_BITS;
     private static final ValueLayout.OfLong LONG_BIG_ENDIAN =
             ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.BIG_ENDIAN);
 
@@ -34,7 +34,7 @@ final class KeySorter {
     private final long[] spareWords;
 
     /** For each value of a 16-bit digit, where its next record goes in the current pass. */
-    private final int[] starts = new int[DIGITS + 1];
+    private final int[] starts = new int[RADIX + 1];
 
     /**
      * @param memory contains the records
@@ -54,17 +54,17 @@ final class KeySorter {
     }
 
     private void sort(int from, int to) {
-        if (to - from < COMPARE_BELOW) {
+        if (to - from < RADIX_SORT_RECORDS_MIN) {
             mergeSort(from, to);
             return;
         }
-        int common = commonPrefix(from, to);
-        boolean isOneKey = true;
+        int common = commonPrefixLength(from, to);
+        boolean areAllKeysEqual = true;
         for (int i = from; i < to; i++) {
-            isOneKey &= length(records[i]) == common;
+            areAllKeysEqual &= keyLength(records[i]) == common;
             words[i] = word(records[i], common);
         }
-        if (isOneKey) {
+        if (areAllKeysEqual) {
             return;
         }
         sortByWords(from, to);
@@ -75,24 +75,24 @@ final class KeySorter {
             return;
         }
         // Sort each run of equal words by the bytes that follow.
-        int run = from;
+        int runStart = from;
         for (int i = from + 1; i <= to; i++) {
-            if (i == to || words[i] != words[run]) {
-                if (i - run > 1) {
-                    sort(run, i);
+            if (i == to || words[i] != words[runStart]) {
+                if (i - runStart > 1) {
+                    sort(runStart, i);
                 }
-                run = i;
+                runStart = i;
             }
         }
     }
 
-    private int length(int record) {
+    private int keyLength(int record) {
         return memory.get(IndexMemory.INT, record);
     }
 
     /** Eight bytes of the key starting at {@code at}, padded with zeros. */
     private long word(int record, int at) {
-        int length = length(record);
+        int length = keyLength(record);
         if (length - at >= 8) {
             return memory.get(LONG_BIG_ENDIAN, record + 4L + at);
         }
@@ -105,12 +105,12 @@ final class KeySorter {
         return word;
     }
 
-    private int commonPrefix(int from, int to) {
+    private int commonPrefixLength(int from, int to) {
         int first = records[from];
-        int common = length(first);
+        int common = keyLength(first);
         for (int i = from + 1; i < to && common > 0; i++) {
             int record = records[i];
-            common = Math.min(common, length(record));
+            common = Math.min(common, keyLength(record));
             long mismatch =
                     MemorySegment.mismatch(
                             memory,
@@ -131,7 +131,7 @@ final class KeySorter {
             differing |= words[i] ^ words[from];
         }
         for (int shift = 0; shift < Long.SIZE; shift += DIGIT_BITS) {
-            if ((differing >>> shift & (DIGITS - 1)) != 0) {
+            if ((differing >>> shift & (RADIX - 1)) != 0) {
                 distribute(from, to, shift);
             }
         }
@@ -143,13 +143,13 @@ final class KeySorter {
     private void distribute(int from, int to, int shift) {
         java.util.Arrays.fill(starts, 0);
         for (int i = from; i < to; i++) {
-            starts[(int) (words[i] >>> shift & (DIGITS - 1)) + 1]++;
+            starts[(int) (words[i] >>> shift & (RADIX - 1)) + 1]++;
         }
-        for (int digit = 1; digit <= DIGITS; digit++) {
+        for (int digit = 1; digit <= RADIX; digit++) {
             starts[digit] += starts[digit - 1];
         }
         for (int i = from; i < to; i++) {
-            int at = from + starts[(int) (words[i] >>> shift & (DIGITS - 1))]++;
+            int at = from + starts[(int) (words[i] >>> shift & (RADIX - 1))]++;
             spareWords[at] = words[i];
             spareRecords[at] = records[i];
         }
@@ -179,8 +179,8 @@ final class KeySorter {
     }
 
     private int compare(int a, int b) {
-        int lengthA = length(a);
-        int lengthB = length(b);
+        int lengthA = keyLength(a);
+        int lengthB = keyLength(b);
         int common = Math.min(lengthA, lengthB);
         long mismatch =
                 MemorySegment.mismatch(

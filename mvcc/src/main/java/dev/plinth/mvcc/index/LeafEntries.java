@@ -5,10 +5,10 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * The entries of one or two leaves of the {@link KeyIndex}, unpacked onto the heap for building new
- * leaves: for splits, merges and compaction, and if a key does not have a leaf's prefix. An entry
- * is a key in its stored form ({@link LongKeys}) and the record of its revisions. The index's
- * writer reuses this object as temporary storage.
+ * The entries of one or two leaves of the {@link KeyIndex}, unpacked onto the heap to build new
+ * leaves. That is needed for splits, merges and compactions, and when a new key lacks the common
+ * prefix of its leaf. An entry is a key in its stored form ({@link LongKeys}) and the record of its
+ * revisions. The index's writer reuses this object as temporary storage.
  */
 final class LeafEntries {
     private byte[][] keys = new byte[64][];
@@ -42,30 +42,30 @@ final class LeafEntries {
         records[count++] = record;
     }
 
-    /** Appends entries {@code [from, to)} of the leaf at offset {@code o} of slab {@code s}. */
-    void addAll(MemorySegment s, long o, int from, int to) {
+    /** Appends entries {@code [from, to)} of a leaf in native memory. */
+    void addAll(MemorySegment slab, long leafOffset, int from, int to) {
         for (int i = from; i < to; i++) {
-            long entry = IndexNode.entryAt(s, o, i);
-            long record = IndexNode.recordAt(s, entry);
-            byte[] bytes = new byte[(int) (IndexNode.entryAt(s, o, i + 1) - record)];
-            MemorySegment.copy(s, IndexMemory.BYTE, record, bytes, 0, bytes.length);
-            add(IndexNode.keyOf(s, o, i), bytes);
+            long entry = IndexNode.entryAt(slab, leafOffset, i);
+            long record = IndexNode.recordAt(slab, entry);
+            byte[] bytes = new byte[(int) (IndexNode.entryAt(slab, leafOffset, i + 1) - record)];
+            MemorySegment.copy(slab, IndexMemory.BYTE, record, bytes, 0, bytes.length);
+            add(IndexNode.keyOf(slab, leafOffset, i), bytes);
         }
     }
 
     /** Size of a leaf with entries {@code [from, to)}. */
     int leafBytes(int from, int to) {
-        int prefix = prefix(from, to);
-        int bytes = IndexNode.HEADER_BYTES + prefix;
+        int prefixLength = commonPrefixLength(from, to);
+        int bytes = IndexNode.HEADER_BYTES + prefixLength;
         for (int i = from; i < to; i++) {
-            int suffix = keys[i].length - prefix;
-            bytes += RecordBuffer.varintSize(suffix) + suffix + records[i].length;
+            int suffixLength = keys[i].length - prefixLength;
+            bytes += RecordBuffer.varintSize(suffixLength) + suffixLength + records[i].length;
         }
         return bytes + 2 * (to - from); // each entry also has a slot with its offset
     }
 
     /** Where to split so that both leaves have about the same size, and at least one entry each. */
-    int middle() {
+    int splitIndex() {
         long total = 0;
         for (int i = 0; i < count; i++) {
             total += keys[i].length + records[i].length;
@@ -86,43 +86,47 @@ final class LeafEntries {
      * @param stamp the number of the index version for which the node is created
      */
     int build(int from, int to, IndexMemory memory, long stamp) {
-        int prefix = prefix(from, to);
-        int used = leafBytes(from, to);
-        Check.that(used <= TreeNodes.NODE_MAX_BYTES, "a node of the index has %d bytes", used);
-        int ref = memory.allocate(used);
-        MemorySegment s = memory.slab(ref);
-        long o = IndexMemory.offset(ref);
-        IndexNode.writeHeader(s, o, IndexNode.LEAF, to - from, used, prefix);
-        IndexNode.stamp(s, o, stamp);
-        long slots = o + IndexNode.HEADER_BYTES;
+        int prefixLength = commonPrefixLength(from, to);
+        int usedBytes = leafBytes(from, to);
+        Check.that(
+                usedBytes <= TreeNodes.NODE_MAX_BYTES,
+                "a node of the index has %d bytes",
+                usedBytes);
+        int ref = memory.allocate(usedBytes);
+        MemorySegment slab = memory.slab(ref);
+        long leafOffset = IndexMemory.offset(ref);
+        IndexNode.writeHeader(slab, leafOffset, IndexNode.LEAF, to - from, usedBytes, prefixLength);
+        IndexNode.setStamp(slab, leafOffset, stamp);
+        long slots = leafOffset + IndexNode.HEADER_BYTES;
         long at = slots + 2L * (to - from);
-        MemorySegment.copy(keys[from], 0, s, IndexMemory.BYTE, at, prefix);
-        at += prefix;
+        MemorySegment.copy(keys[from], 0, slab, IndexMemory.BYTE, at, prefixLength);
+        at += prefixLength;
         int live = 0;
         for (int i = from; i < to; i++) {
-            IndexNode.slot(s, slots, i - from, (int) (at - o));
+            IndexNode.setSlot(slab, slots, i - from, (int) (at - leafOffset));
             byte[] key = keys[i];
             byte[] record = records[i];
-            at = putVarint(s, at, key.length - prefix);
-            MemorySegment.copy(key, prefix, s, IndexMemory.BYTE, at, key.length - prefix);
-            at += key.length - prefix;
-            MemorySegment.copy(record, 0, s, IndexMemory.BYTE, at, record.length);
+            at = putVarint(slab, at, key.length - prefixLength);
+            MemorySegment.copy(
+                    key, prefixLength, slab, IndexMemory.BYTE, at, key.length - prefixLength);
+            at += key.length - prefixLength;
+            MemorySegment.copy(record, 0, slab, IndexMemory.BYTE, at, record.length);
             at += record.length;
             // A record's first byte says whether the key's newest revision is a deletion.
             live += (record[0] & RecordCursor.TOMBSTONE) == 0 ? 1 : 0;
         }
-        IndexNode.live(s, o, live);
+        IndexNode.setLiveCount(slab, leafOffset, live);
         return ref;
     }
 
     /** Writes a varint, 7 bits per byte, and returns the position after it. */
-    static long putVarint(MemorySegment s, long at, int value) {
+    static long putVarint(MemorySegment slab, long at, int value) {
         int rest = value;
         while ((rest & ~0x7F) != 0) {
-            s.set(IndexMemory.BYTE, at++, (byte) (rest | 0x80));
+            slab.set(IndexMemory.BYTE, at++, (byte) (rest | 0x80));
             rest >>>= 7;
         }
-        s.set(IndexMemory.BYTE, at++, (byte) rest);
+        slab.set(IndexMemory.BYTE, at++, (byte) rest);
         return at;
     }
 
@@ -131,10 +135,10 @@ final class LeafEntries {
      * once. A leaf with a single key gets no prefix, because the next key would probably not share
      * it.
      */
-    private int prefix(int from, int to) {
+    private int commonPrefixLength(int from, int to) {
         if (to - from < 2) {
             return 0;
         }
-        return LongKeys.commonPrefix(keys[from], keys[to - 1]);
+        return LongKeys.commonPrefixLength(keys[from], keys[to - 1]);
     }
 }

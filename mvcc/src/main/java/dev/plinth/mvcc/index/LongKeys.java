@@ -7,8 +7,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * Keeps the ends of long keys, including those that separate the children of a branch, out of the
- * nodes of the {@link KeyIndex}, because every put copies nodes.
+ * Stores the ends of long keys outside the nodes of the {@link KeyIndex}, because every put copies
+ * nodes. That includes the separators, which are the keys in branch nodes.
  *
  * <p>Nodes contain <em>stored keys</em>. Up to {@value #HEAD_BYTES} bytes, that is the key itself.
  * For a longer key, it is that many bytes (the head) and a reference to the rest (the tail). A
@@ -34,10 +34,10 @@ final class LongKeys {
      */
     static final int HEAD_BYTES = 512;
 
-    private static final int NEXT = 4;
-    private static final int REST = 8;
-    private static final int DATA = 24;
-    private static final int TAIL_BYTES_PER_BLOCK = TreeNodes.NODE_MAX_BYTES - DATA;
+    private static final int NEXT_BLOCK_OFFSET = 4;
+    private static final int REMAINING_BYTES_OFFSET = 8;
+    private static final int DATA_OFFSET = 24;
+    private static final int TAIL_BYTES_PER_BLOCK = TreeNodes.NODE_MAX_BYTES - DATA_OFFSET;
 
     private LongKeys() {}
 
@@ -59,13 +59,13 @@ final class LongKeys {
                 from >= HEAD_BYTES;
                 from -= TAIL_BYTES_PER_BLOCK) {
             int length = Math.min(TAIL_BYTES_PER_BLOCK, key.length - from);
-            int block = nodes.memory.allocate(DATA + length);
-            MemorySegment s = nodes.memory.slab(block);
-            long o = IndexMemory.offset(block);
-            s.set(INT, o + NEXT, next);
-            s.set(INT, o + REST, key.length - from);
-            IndexNode.stamp(s, o, nodes.stamp());
-            MemorySegment.copy(key, from, s, BYTE, o + DATA, length);
+            int block = nodes.memory.allocate(DATA_OFFSET + length);
+            MemorySegment slab = nodes.memory.slab(block);
+            long offset = IndexMemory.offset(block);
+            slab.set(INT, offset + NEXT_BLOCK_OFFSET, next);
+            slab.set(INT, offset + REMAINING_BYTES_OFFSET, key.length - from);
+            IndexNode.setStamp(slab, offset, nodes.stamp());
+            MemorySegment.copy(key, from, slab, BYTE, offset + DATA_OFFSET, length);
             next = block;
         }
         byte[] stored = Arrays.copyOf(key, HEAD_BYTES + Integer.BYTES);
@@ -79,14 +79,19 @@ final class LongKeys {
         if (block == 0) {
             return stored;
         }
-        int rest = memory.slab(block).get(INT, IndexMemory.offset(block) + REST);
+        int rest = memory.slab(block).get(INT, IndexMemory.offset(block) + REMAINING_BYTES_OFFSET);
         byte[] key = Arrays.copyOf(stored, HEAD_BYTES + rest);
         for (int at = HEAD_BYTES; block != 0; at += TAIL_BYTES_PER_BLOCK) {
-            MemorySegment s = memory.slab(block);
-            long o = IndexMemory.offset(block);
+            MemorySegment slab = memory.slab(block);
+            long offset = IndexMemory.offset(block);
             MemorySegment.copy(
-                    s, BYTE, o + DATA, key, at, Math.min(TAIL_BYTES_PER_BLOCK, key.length - at));
-            block = s.get(INT, o + NEXT);
+                    slab,
+                    BYTE,
+                    offset + DATA_OFFSET,
+                    key,
+                    at,
+                    Math.min(TAIL_BYTES_PER_BLOCK, key.length - at));
+            block = slab.get(INT, offset + NEXT_BLOCK_OFFSET);
         }
         return key;
     }
@@ -95,7 +100,10 @@ final class LongKeys {
     static void release(byte[] stored, TreeNodes nodes) {
         int block = tailOf(stored);
         while (block != 0) {
-            int next = nodes.memory.slab(block).get(INT, IndexMemory.offset(block) + NEXT);
+            int next =
+                    nodes.memory
+                            .slab(block)
+                            .get(INT, IndexMemory.offset(block) + NEXT_BLOCK_OFFSET);
             nodes.release(block);
             block = next;
         }
@@ -106,7 +114,7 @@ final class LongKeys {
     }
 
     /** Length of the common prefix of two different stored keys, as far as it is in their heads. */
-    static int commonPrefix(byte[] first, byte[] second) {
+    static int commonPrefixLength(byte[] first, byte[] second) {
         return Math.min(HEAD_BYTES, Arrays.mismatch(first, second));
     }
 
@@ -115,7 +123,7 @@ final class LongKeys {
      * are in their stored form, and a long result gets a new tail.
      */
     static byte[] separator(byte[] left, byte[] right, TreeNodes nodes) {
-        int common = commonPrefix(left, right);
+        int common = commonPrefixLength(left, right);
         if (common < HEAD_BYTES) {
             return Arrays.copyOf(right, common + 1);
         }
@@ -128,37 +136,42 @@ final class LongKeys {
      * Compares a complete long key with a stored long key that has the same first {@code from}
      * bytes.
      *
-     * @param stored has the remaining bytes of the stored key at {@code at}
+     * @param stored the memory that contains the rest of the stored key, from offset {@code at} on
      */
     static int compare(
             MemorySegment key, int from, MemorySegment stored, long at, IndexMemory memory) {
         int headBytes = HEAD_BYTES - from;
-        int order = compare(key, from, stored, at, headBytes);
+        int order = comparePart(key, from, stored, at, headBytes);
         int block = stored.get(INT, at + headBytes);
         long position = HEAD_BYTES;
         while (order == 0 && block != 0) {
-            MemorySegment s = memory.slab(block);
-            long o = IndexMemory.offset(block);
-            int length = Math.min(TAIL_BYTES_PER_BLOCK, s.get(INT, o + REST));
-            order = compare(key, position, s, o + DATA, length);
+            MemorySegment slab = memory.slab(block);
+            long offset = IndexMemory.offset(block);
+            int length =
+                    Math.min(TAIL_BYTES_PER_BLOCK, slab.get(INT, offset + REMAINING_BYTES_OFFSET));
+            order = comparePart(key, position, slab, offset + DATA_OFFSET, length);
             position += length;
-            block = s.get(INT, o + NEXT);
+            block = slab.get(INT, offset + NEXT_BLOCK_OFFSET);
         }
         return order != 0 ? order : Long.compare(key.byteSize(), position);
     }
 
     /**
      * Compares {@code length} bytes of a key, starting at {@code from}, with the bytes at {@code
-     * at}. If the key ends earlier and is equal so far, it is the lower one.
+     * otherOffset}. If the key ends earlier and is equal so far, it is the lower one.
      */
-    private static int compare(MemorySegment key, long from, MemorySegment s, long at, int length) {
+    private static int comparePart(
+            MemorySegment key, long from, MemorySegment other, long otherOffset, int length) {
         long to = Math.min(key.byteSize(), from + length);
-        long i = MemorySegment.mismatch(key, from, to, s, at, at + length);
-        if (i < 0) {
+        long mismatchAt =
+                MemorySegment.mismatch(key, from, to, other, otherOffset, otherOffset + length);
+        if (mismatchAt < 0) {
             return 0;
         }
-        return from + i == to
+        return from + mismatchAt == to
                 ? -1
-                : Byte.compareUnsigned(key.get(BYTE, from + i), s.get(BYTE, at + i));
+                : Byte.compareUnsigned(
+                        key.get(BYTE, from + mismatchAt),
+                        other.get(BYTE, otherOffset + mismatchAt));
     }
 }

@@ -5,53 +5,56 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A cache for compactions and HashKV, which scan the key bucket. For each old entry, they ask
- * whether it is its key's newest revision up to a fixed revision, {@code at}. If the key has a long
- * history after {@code at}, each answer would walk through that history. So this remembers the
- * answer for such keys. One thread.
+ * Caches the revision that a key had as of {@link #upToRevision}. Compactions and HashKV scan the
+ * key bucket, and compare each old entry with that revision. Finding it means walking back through
+ * the key's later history, so this class remembers it for keys with a long history. Not
+ * thread-safe.
  */
 public final class NewestRevisions {
     /** The most bytes of keys to remember. Beyond that, the cache starts empty again. */
     private static final int KEY_BYTES_MAX = 1 << 20;
 
-    final long at;
+    final long upToRevision;
 
-    /** Maps each remembered key to its newest revision up to {@link #at}; -1 if it has none. */
-    private final Map<ByteKey, Long> mains = new HashMap<>();
+    /**
+     * Maps each remembered key to its newest revision up to {@link #upToRevision}; -1 if it has
+     * none.
+     */
+    private final Map<ByteKey, Long> newestByKey = new HashMap<>();
 
     private long keyBytes;
 
     /**
-     * Creates an empty cache for revision {@code at}. It stays valid while no compaction beyond
-     * {@code at} changes the index.
+     * Creates an empty cache. It stays valid until a compaction beyond {@code upToRevision} changes
+     * the index.
      */
-    public NewestRevisions(long at) {
-        this.at = at;
+    public NewestRevisions(long upToRevision) {
+        this.upToRevision = upToRevision;
     }
 
     /**
-     * Returns false if {@code main} is certainly not the key's newest revision up to {@code at}.
-     * For a short history, it always returns true, because the caller finds out as quickly by
-     * itself.
+     * Returns false if {@code revision} is certainly not the key's newest revision up to {@link
+     * #upToRevision}. For a short history, it always returns true, because the caller's own check
+     * is as fast as the cache.
      *
      * @param cursor must be at the newest revision of the key. This method may move it to the
-     *     newest revision up to {@link #at}
+     *     newest revision up to {@link #upToRevision}
      */
-    boolean mayBeNewest(RecordCursor cursor, byte[] key, long main) {
-        if (cursor.overflow() == 0) { // the whole history is in the index's leaf
+    boolean mayBeNewest(RecordCursor cursor, byte[] key, long revision) {
+        if (cursor.overflowBlock() == 0) { // the whole history is in the index's leaf
             return true;
         }
-        ByteKey name = new ByteKey(key);
-        Long known = mains.get(name);
+        ByteKey mapKey = new ByteKey(key);
+        Long known = newestByKey.get(mapKey);
         if (known == null) {
-            known = cursor.seek(at) ? cursor.main : -1;
+            known = cursor.seek(upToRevision) ? cursor.main : -1;
             if (keyBytes + key.length > KEY_BYTES_MAX) {
-                mains.clear();
+                newestByKey.clear();
                 keyBytes = 0;
             }
-            mains.put(name, known);
+            newestByKey.put(mapKey, known);
             keyBytes += key.length;
         }
-        return known == main;
+        return known == revision;
     }
 }

@@ -20,8 +20,8 @@ public final class PieceLoader {
     private final IndexMemory memory;
     private final TreeBuilder builder;
 
-    /** The last key so far, in the form in which nodes store it ({@link LongKeys}). */
-    private byte @Nullable [] last;
+    /** The last key that was loaded, in the form in which nodes store it ({@link LongKeys}). */
+    private byte @Nullable [] lastKey;
 
     /** Whether the last key so far came as part of a whole leaf. */
     private boolean isAfterLeaf;
@@ -41,7 +41,10 @@ public final class PieceLoader {
         return nodes.stamp();
     }
 
-    /** Adds a piece. Puts the lease ID of each of its keys that has one into {@code leases}. */
+    /**
+     * Adds a piece. For each key in it that has a lease, this puts the lease ID into {@code
+     * leases}.
+     */
     public void add(byte[] bytes, Map<byte[], Long> leases) {
         ByteBuffer piece = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         while (piece.hasRemaining()) {
@@ -58,55 +61,55 @@ public final class PieceLoader {
     private void addLeaf(ByteBuffer piece) {
         int length = piece.getInt();
         int ref = memory.allocate(length);
-        MemorySegment s = memory.slab(ref);
-        long o = IndexMemory.offset(ref);
+        MemorySegment slab = memory.slab(ref);
+        long nodeOffset = IndexMemory.offset(ref);
         // Skip the first four bytes, in which the allocator keeps the block's size.
         MemorySegment.copy(
                 piece.array(),
                 piece.arrayOffset() + piece.position() + 4,
-                s,
+                slab,
                 IndexMemory.BYTE,
-                o + 4,
+                nodeOffset + 4,
                 length - 4);
         piece.position(piece.position() + length);
-        IndexNode.stamp(s, o, nodes.stamp());
-        builder.addLeaf(separatorBefore(IndexNode.keyOf(s, o, 0)), ref);
-        last = IndexNode.keyOf(s, o, IndexNode.count(s, o) - 1);
+        IndexNode.setStamp(slab, nodeOffset, nodes.stamp());
+        builder.addLeaf(separatorBefore(IndexNode.keyOf(slab, nodeOffset, 0)), ref);
+        lastKey = IndexNode.keyOf(slab, nodeOffset, IndexNode.count(slab, nodeOffset) - 1);
         isAfterLeaf = true;
     }
 
     private void addKey(ByteBuffer piece) {
         byte[] key = LongKeys.store(readBytes(piece), nodes);
         byte[] record = readBytes(piece);
-        // A long history continues in a chain of older records, each in a block of its own. A
-        // record begins with a byte of flags and, with OVERFLOW, the reference of the next block,
-        // which we must replace. A block has its size and its record's length, 4 bytes each, and
-        // then the record.
+        // A record encodes a key's revisions. It begins with a byte of flags. If OVERFLOW is set,
+        // the reference of a block with an older record follows. The saved references are no longer
+        // valid, so allocate a new block for each older record, and link it from the newer one. A
+        // block has its size and its record's length, 4 bytes each, and then the record.
         MemorySegment newer = MemorySegment.ofArray(record);
-        long at = 0;
-        while ((newer.get(IndexMemory.BYTE, at) & RecordCursor.OVERFLOW) != 0) {
+        long recordOffset = 0;
+        while ((newer.get(IndexMemory.BYTE, recordOffset) & RecordCursor.OVERFLOW) != 0) {
             byte[] older = readBytes(piece);
             int block = memory.allocate(8 + older.length);
-            newer.set(IndexMemory.INT, at + 1, block);
+            newer.set(IndexMemory.INT, recordOffset + 1, block);
             newer = memory.slab(block);
-            at = IndexMemory.offset(block) + 8;
-            newer.set(IndexMemory.INT, at - 4, older.length);
-            MemorySegment.copy(older, 0, newer, IndexMemory.BYTE, at, older.length);
+            recordOffset = IndexMemory.offset(block) + 8;
+            newer.set(IndexMemory.INT, recordOffset - 4, older.length);
+            MemorySegment.copy(older, 0, newer, IndexMemory.BYTE, recordOffset, older.length);
         }
         if (isAfterLeaf) {
-            builder.continueAt(separatorBefore(key));
+            builder.setNextSeparator(separatorBefore(key));
         }
         builder.add(key, record);
-        last = key;
+        lastKey = key;
         isAfterLeaf = false;
     }
 
     /**
-     * The shortest key that is above the last key so far and not above {@code key}, for the parent
-     * branch.
+     * Returns the separator key for the parent branch: the shortest key above {@link #lastKey} that
+     * is at most {@code key}.
      */
     private byte[] separatorBefore(byte[] key) {
-        return last == null ? new byte[0] : LongKeys.separator(last, key, nodes);
+        return lastKey == null ? new byte[0] : LongKeys.separator(lastKey, key, nodes);
     }
 
     /** Reads a length of four bytes, and then that many bytes. */

@@ -12,11 +12,11 @@ import org.jspecify.annotations.Nullable;
  * epoch pinned, so that its nodes are not reused. An instance writes one piece, on one thread.
  *
  * <pre>
- *   piece:  items, each with a byte for its kind
- *   leaf:   bytes of the node
- *   key:    bytes of the key, then those of each record with its revisions, newest first
- *   lease:  bytes of the key, u64 lease
- *   bytes:  u32 length, content
+ *   piece:  a series of leaf, key and lease items, each after a byte for its kind
+ *   leaf:   blob of the node
+ *   key:    blob of the key, then one blob for each record of its revisions, newest first
+ *   lease:  blob of the key, u64 lease
+ *   blob:   u32 length, content
  * </pre>
  *
  * <p>Saved pieces outlive the process. Whoever changes this format, or that of {@link IndexNode} or
@@ -33,17 +33,17 @@ public final class PieceWriter {
     private final RecordCursor cursor;
     private final int root;
     private final RecordBuffer piece = new RecordBuffer();
-    private int keys;
+    private int keyCount;
 
     /** The first key of the range that did not fit into the piece; null if all did. */
-    private byte @Nullable [] rest;
+    private byte @Nullable [] firstUnwrittenKey;
 
     /**
-     * Receives the entries {@code [from, to)} of the leaf at offset {@code o} of segment {@code s},
-     * and returns whether to continue.
+     * Receives the entries {@code [from, to)} of a leaf, and returns whether to continue. The leaf
+     * is at {@code offset} in {@code slab}, a large piece of native memory.
      */
     private interface LeafVisitor {
-        boolean visit(MemorySegment s, long o, int from, int to);
+        boolean visit(MemorySegment slab, long offset, int from, int to);
     }
 
     PieceWriter(IndexMemory memory, int root) {
@@ -61,19 +61,19 @@ public final class PieceWriter {
     }
 
     /**
-     * Whether a range is unchanged since it was saved with this stamp and this number of keys. A
-     * removed leaf leaves no stamp, so the keys are counted too.
+     * Whether a range is unchanged since it was saved with this stamp and this number of keys.
+     * Stamps cannot show that a whole leaf was removed, so the keys are counted too.
      *
      * @param high exclusive; null for no end
      */
-    public boolean isUnchanged(byte[] low, byte @Nullable [] high, long oldStamp, int oldKeys) {
-        keys = 0;
+    public boolean isUnchanged(byte[] low, byte @Nullable [] high, long oldStamp, int oldKeyCount) {
+        keyCount = 0;
         LeafVisitor counter =
-                (s, o, from, to) -> {
-                    keys += to - from;
-                    return IndexNode.stamp(s, o) <= oldStamp;
+                (slab, offset, from, to) -> {
+                    keyCount += to - from;
+                    return IndexNode.stamp(slab, offset) <= oldStamp;
                 };
-        return visit(root, low, high, counter) && keys == oldKeys;
+        return visitLeaves(root, low, high, counter) && keyCount == oldKeyCount;
     }
 
     /**
@@ -83,7 +83,7 @@ public final class PieceWriter {
      * @param bytesMax once the piece is longer than this, long histories are left incomplete. The
      *     caller must discard such a piece
      * @param leases the lease of each key; null if no key has one
-     * @return the first key that is left; null if the piece has the whole range
+     * @return the first key that did not fit; null if the piece has the whole range
      */
     public byte @Nullable [] write(
             byte[] low,
@@ -91,31 +91,32 @@ public final class PieceWriter {
             int wantedBytes,
             int bytesMax,
             @Nullable ToLongFunction<byte[]> leases) {
-        keys = 0;
-        visit(
+        keyCount = 0;
+        visitLeaves(
                 root,
                 low,
                 high,
-                (s, o, from, to) -> {
+                (slab, offset, from, to) -> {
                     if (piece.length() >= wantedBytes) {
-                        rest = key(s, o, from);
+                        firstUnwrittenKey = key(slab, offset, from);
                         return false;
                     }
-                    keys += to - from;
-                    if (to - from == IndexNode.count(s, o) && isSelfContained(s, o)) {
+                    keyCount += to - from;
+                    if (to - from == IndexNode.count(slab, offset)
+                            && isSelfContained(slab, offset)) {
                         piece.putByte(LEAF);
-                        put(s, o, IndexNode.used(s, o));
+                        putWithLength(slab, offset, IndexNode.usedBytes(slab, offset));
                     } else {
                         for (int i = from; i < to; i++) {
-                            putKey(s, o, i, bytesMax);
+                            putKey(slab, offset, i, bytesMax);
                         }
                     }
                     for (int i = from; leases != null && i < to; i++) {
-                        putLease(key(s, o, i), leases);
+                        putLease(key(slab, offset, i), leases);
                     }
                     return true;
                 });
-        return rest;
+        return firstUnwrittenKey;
     }
 
     /** An array that starts with the piece. */
@@ -128,28 +129,28 @@ public final class PieceWriter {
     }
 
     /** Number of keys in the piece. */
-    public int keys() {
-        return keys;
+    public int keyCount() {
+        return keyCount;
     }
 
-    private boolean visit(
+    private boolean visitLeaves(
             int ref, byte @Nullable [] low, byte @Nullable [] high, LeafVisitor visitor) {
         if (ref == 0) {
             return true;
         }
-        MemorySegment s = memory.slab(ref);
-        long o = IndexMemory.offset(ref);
-        int count = IndexNode.count(s, o);
-        if (IndexNode.isLeaf(s, o)) {
-            int from = low == null ? 0 : IndexNode.lowerBound(memory, s, o, low);
-            int to = high == null ? count : IndexNode.lowerBound(memory, s, o, high);
-            return from == to || visitor.visit(s, o, from, to);
+        MemorySegment slab = memory.slab(ref);
+        long offset = IndexMemory.offset(ref);
+        int count = IndexNode.count(slab, offset);
+        if (IndexNode.isLeaf(slab, offset)) {
+            int from = low == null ? 0 : IndexNode.lowerBound(memory, slab, offset, low);
+            int to = high == null ? count : IndexNode.lowerBound(memory, slab, offset, high);
+            return from == to || visitor.visit(slab, offset, from, to);
         }
-        int first = low == null ? 0 : IndexNode.childIndex(memory, s, o, low);
-        int last = high == null ? count - 1 : IndexNode.childIndex(memory, s, o, high);
+        int first = low == null ? 0 : IndexNode.childIndex(memory, slab, offset, low);
+        int last = high == null ? count - 1 : IndexNode.childIndex(memory, slab, offset, high);
         for (int i = first; i <= last; i++) {
-            if (!visit(
-                    IndexNode.child(s, o, i),
+            if (!visitLeaves(
+                    IndexNode.child(slab, offset, i),
                     i == first ? low : null,
                     i == last ? high : null,
                     visitor)) {
@@ -160,34 +161,38 @@ public final class PieceWriter {
     }
 
     /** Whether a leaf refers to no other block: it has no long key and no long history. */
-    private static boolean isSelfContained(MemorySegment s, long o) {
-        int prefix = IndexNode.prefixLength(s, o);
-        int count = IndexNode.count(s, o);
+    private static boolean isSelfContained(MemorySegment slab, long offset) {
+        int prefixLength = IndexNode.prefixLength(slab, offset);
+        int count = IndexNode.count(slab, offset);
         for (int i = 0; i < count; i++) {
-            long entry = IndexNode.entryAt(s, o, i);
-            int suffix = (int) RecordCursor.varintAt(s, entry);
-            byte flags = s.get(IndexMemory.BYTE, entry + RecordBuffer.varintSize(suffix) + suffix);
-            if (LongKeys.isLong(prefix + suffix) || (flags & RecordCursor.OVERFLOW) != 0) {
+            long entry = IndexNode.entryAt(slab, offset, i);
+            int suffixLength = (int) RecordCursor.varintAt(slab, entry);
+            byte flags =
+                    slab.get(
+                            IndexMemory.BYTE,
+                            entry + RecordBuffer.varintSize(suffixLength) + suffixLength);
+            if (LongKeys.isLong(prefixLength + suffixLength)
+                    || (flags & RecordCursor.OVERFLOW) != 0) {
                 return false;
             }
         }
         return true;
     }
 
-    private void putKey(MemorySegment s, long o, int i, int bytesMax) {
+    private void putKey(MemorySegment slab, long offset, int i, int bytesMax) {
         piece.putByte(KEY);
-        put(key(s, o, i));
-        long from = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
-        long to = IndexNode.entryAt(s, o, i + 1);
-        put(s, from, (int) (to - from));
-        cursor.open(s, from, to);
-        for (int block = cursor.overflow();
+        putWithLength(key(slab, offset, i));
+        long from = IndexNode.recordAt(slab, IndexNode.entryAt(slab, offset, i));
+        long to = IndexNode.entryAt(slab, offset, i + 1);
+        putWithLength(slab, from, (int) (to - from));
+        cursor.open(slab, from, to);
+        for (int block = cursor.overflowBlock();
                 block != 0 && piece.length() <= bytesMax;
-                block = cursor.overflow()) {
-            MemorySegment b = memory.slab(block);
+                block = cursor.overflowBlock()) {
+            MemorySegment blockSlab = memory.slab(block);
             long at = IndexMemory.offset(block);
             // A block has its size and its record's length, 4 bytes each, and then the record.
-            put(b, at + 8, b.get(IndexMemory.INT, at + 4));
+            putWithLength(blockSlab, at + 8, blockSlab.get(IndexMemory.INT, at + 4));
             cursor.openBlock(block);
         }
     }
@@ -196,23 +201,23 @@ public final class PieceWriter {
         long lease = leases.applyAsLong(key);
         if (lease != 0) {
             piece.putByte(LEASE);
-            put(key);
+            putWithLength(key);
             piece.putInt((int) lease);
             piece.putInt((int) (lease >>> 32));
         }
     }
 
-    private byte[] key(MemorySegment s, long o, int i) {
-        return LongKeys.load(IndexNode.keyOf(s, o, i), memory);
+    private byte[] key(MemorySegment slab, long offset, int i) {
+        return LongKeys.load(IndexNode.keyOf(slab, offset, i), memory);
     }
 
-    private void put(byte[] bytes) {
+    private void putWithLength(byte[] bytes) {
         piece.putInt(bytes.length);
         piece.put(bytes, 0, bytes.length);
     }
 
-    private void put(MemorySegment s, long from, int length) {
+    private void putWithLength(MemorySegment slab, long from, int length) {
         piece.putInt(length);
-        piece.put(s, from, length);
+        piece.put(slab, from, length);
     }
 }

@@ -4,8 +4,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * A growing byte array in which the key index builds the record of a key's revisions, or a part of
- * the file in which it is saved. It appends bytes, little-endian ints and varints (7 bits per byte,
+ * A growing byte array. The key index uses it to build the record of a key's revisions, or a part
+ * of the saved index file. It appends bytes, little-endian ints and varints (7 bits per byte,
  * lowest first). Only one thread may use it.
  */
 final class RecordBuffer {
@@ -25,19 +25,19 @@ final class RecordBuffer {
     }
 
     void putByte(int value) {
-        ensure(1);
+        ensureRoom(1);
         bytes[length++] = (byte) value;
     }
 
     void putInt(int value) {
-        ensure(4);
+        ensureRoom(4);
         for (int shift = 0; shift < 32; shift += 8) {
             bytes[length++] = (byte) (value >>> shift);
         }
     }
 
     void putVarint(long value) {
-        ensure(10); // the longest varint
+        ensureRoom(10); // the longest varint
         long rest = value;
         while ((rest & ~0x7FL) != 0) {
             bytes[length++] = (byte) (rest | 0x80);
@@ -47,13 +47,13 @@ final class RecordBuffer {
     }
 
     void put(byte[] source, int from, int count) {
-        ensure(count);
+        ensureRoom(count);
         System.arraycopy(source, from, bytes, length, count);
         length += count;
     }
 
     void put(MemorySegment source, long from, int count) {
-        ensure(count);
+        ensureRoom(count);
         MemorySegment.copy(source, IndexMemory.BYTE, from, bytes, length, count);
         length += count;
     }
@@ -66,7 +66,7 @@ final class RecordBuffer {
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }
 
-    private void ensure(int more) {
+    private void ensureRoom(int more) {
         if (bytes.length - length < more) {
             bytes = Arrays.copyOf(bytes, Math.max(bytes.length * 2, length + more));
         }

@@ -36,7 +36,7 @@ final class RecordCursor {
     private MemorySegment segment = MemorySegment.NULL;
     private long position;
     private long end;
-    private int overflow;
+    private int overflowBlock;
 
     long main;
     int sub;
@@ -54,38 +54,38 @@ final class RecordCursor {
         position = from;
         end = to;
         int flags = segment.get(IndexMemory.BYTE, position++);
-        overflow = 0;
+        overflowBlock = 0;
         if ((flags & OVERFLOW) != 0) {
-            overflow = segment.get(IndexMemory.INT, position);
+            overflowBlock = segment.get(IndexMemory.INT, position);
             position += 4;
         }
-        main = varint();
-        sub = (int) varint();
+        main = readVarint();
+        sub = (int) readVarint();
         tombstone = (flags & TOMBSTONE) != 0;
         if (!tombstone) {
-            create = main - varint();
-            version = varint();
+            create = main - readVarint();
+            version = readVarint();
         }
     }
 
     /** Moves to the next older revision. Returns false if there is none. */
     boolean next() {
         if (position == end) {
-            if (overflow == 0) {
+            if (overflowBlock == 0) {
                 return false;
             }
-            openBlock(overflow);
+            openBlock(overflowBlock);
             return true;
         }
-        long head = varint();
+        long head = readVarint();
         boolean newerIsTombstone = tombstone;
         main -= head >>> 2;
         tombstone = (head & 2) != 0;
-        sub = (head & 1) != 0 ? (int) varint() : 0;
+        sub = (head & 1) != 0 ? (int) readVarint() : 0;
         if (!tombstone) {
             if (newerIsTombstone) {
-                create = main - varint();
-                version = varint();
+                create = main - readVarint();
+                version = readVarint();
             } else {
                 version--;
             }
@@ -94,15 +94,15 @@ final class RecordCursor {
     }
 
     /**
-     * Moves from the newest revision to the newest one with a main revision of at most {@code
-     * atMain}. Returns false if there is none. Skips blocks in which all revisions are newer
-     * without reading them.
+     * Moves to the newest revision whose main revision is at most {@code mainMax}. The cursor must
+     * be on the key's newest revision. Returns false if there is no such revision. Blocks that have
+     * only newer revisions are skipped unread.
      */
-    boolean seek(long atMain) {
-        while (skipsRecord(atMain)) {
-            openBlock(overflow);
+    boolean seek(long mainMax) {
+        while (canSkipRecord(mainMax)) {
+            openBlock(overflowBlock);
         }
-        while (main > atMain) {
+        while (main > mainMax) {
             if (!next()) {
                 return false;
             }
@@ -111,11 +111,13 @@ final class RecordCursor {
     }
 
     /**
-     * Whether a search for {@code atMain} can skip this record, because even the newest revision in
-     * the next block is newer than that.
+     * Whether a search for {@code mainMax} can skip this record, because even the next older block
+     * begins above {@code mainMax}.
      */
-    boolean skipsRecord(long atMain) {
-        return overflow != 0 && main > atMain && newestOfBlock(overflow) > atMain;
+    boolean canSkipRecord(long mainMax) {
+        return overflowBlock != 0
+                && main > mainMax
+                && newestRevisionInBlock(overflowBlock) > mainMax;
     }
 
     /** Whether the next older revision, if there is one, is in another block. */
@@ -125,12 +127,12 @@ final class RecordCursor {
 
     /** Whether there is no older revision. */
     boolean isOldest() {
-        return isLastInRecord() && overflow == 0;
+        return isLastInRecord() && overflowBlock == 0;
     }
 
     /** The block with the revisions older than this record; 0 if there is none. */
-    int overflow() {
-        return overflow;
+    int overflowBlock() {
+        return overflowBlock;
     }
 
     /** Position after this revision, where the older ones of the record start. */
@@ -147,14 +149,14 @@ final class RecordCursor {
     }
 
     /** The newest main revision in an overflow block. Does not move the cursor. */
-    private long newestOfBlock(int ref) {
+    private long newestRevisionInBlock(int ref) {
         MemorySegment slab = memory.slab(ref);
         long at = IndexMemory.offset(ref) + 8;
         int flags = slab.get(IndexMemory.BYTE, at++);
         return varintAt(slab, (flags & OVERFLOW) != 0 ? at + 4 : at);
     }
 
-    private long varint() {
+    private long readVarint() {
         byte b = segment.get(IndexMemory.BYTE, position++);
         if (b >= 0) {
             return b;
@@ -170,10 +172,10 @@ final class RecordCursor {
         throw new IllegalStateException("varint longer than 64 bits in the index");
     }
 
-    static long varintAt(MemorySegment s, long at) {
+    static long varintAt(MemorySegment slab, long at) {
         long value = 0;
         for (int shift = 0; shift < 64; shift += 7) {
-            byte b = s.get(IndexMemory.BYTE, at++);
+            byte b = slab.get(IndexMemory.BYTE, at++);
             value |= (long) (b & 0x7F) << shift;
             if (b >= 0) {
                 return value;

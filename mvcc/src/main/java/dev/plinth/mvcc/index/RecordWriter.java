@@ -44,7 +44,7 @@ final class RecordWriter {
     }
 
     /** Writes the record of a key's first revision. */
-    void first(long main, int sub, boolean tombstone, long newCreate, long newVersion) {
+    void writeFirst(long main, int sub, boolean tombstone, long newCreate, long newVersion) {
         record.clear();
         create = newCreate;
         version = newVersion;
@@ -52,17 +52,17 @@ final class RecordWriter {
     }
 
     /**
-     * Writes a new record: the existing one at {@code [from, to)} in {@code s}, with a newer
+     * Writes a new record: the existing one at {@code [from, to)} in {@code source}, with a newer
      * revision added.
      *
-     * @param storedVersion the version in the database. It is used, together with {@code
-     *     storedCreate}, if it is higher than the record implies, because revisions in between are
-     *     missing
+     * @param storedVersion the version in the database. Normally, the version and the create
+     *     revision follow from the existing record. If {@code storedVersion} is higher, revisions
+     *     in between are missing, and the stored values are used instead
      * @throws IllegalStateException if the revision is not greater than the newest one in the
      *     existing record
      */
-    void next(
-            MemorySegment s,
+    void writeWithNewRevision(
+            MemorySegment source,
             long from,
             long to,
             long main,
@@ -71,7 +71,7 @@ final class RecordWriter {
             long storedCreate,
             long storedVersion) {
         record.clear();
-        cursor.open(s, from, to);
+        cursor.open(source, from, to);
         if (main < cursor.main || (main == cursor.main && sub <= cursor.sub)) {
             throw new IllegalStateException(
                     String.format(
@@ -90,35 +90,36 @@ final class RecordWriter {
         }
         int length = (int) (to - from);
         if (length > INLINE_MAX_BYTES) {
-            writeNewest(main, sub, tombstone, moveToBlock(s, from, length));
+            writeNewest(main, sub, tombstone, moveToBlock(source, from, length));
             return;
         }
-        writeNewest(main, sub, tombstone, cursor.overflow());
-        // What was the newest revision is now described relative to the new one: the distance, with
-        // a bit for a tombstone and a bit for a sub-revision that follows.
+        writeNewest(main, sub, tombstone, cursor.overflowBlock());
+        // Encode the formerly newest revision relative to the new one: the distance between them,
+        // one bit that marks a tombstone, and one bit that says that a sub-revision follows.
         long head = (main - cursor.main) << 2;
         record.putVarint(head | (cursor.tombstone ? 2 : 0) | (cursor.sub != 0 ? 1 : 0));
         if (cursor.sub != 0) {
             record.putVarint(cursor.sub);
         }
-        // A reader derives these two from the next put, but cannot derive them from a tombstone.
+        // A reader derives a put's create revision and version from the next newer put. If a
+        // tombstone follows instead, they must be stored.
         if (tombstone && !cursor.tombstone) {
             record.putVarint(cursor.main - cursor.create);
             record.putVarint(cursor.version);
         }
-        record.put(s, cursor.position(), (int) (to - cursor.position()));
+        record.put(source, cursor.position(), (int) (to - cursor.position()));
     }
 
     /**
      * Copies a record to a new block, and returns the block's reference. A block has its size and
      * the record's length, 4 bytes each, and then the record.
      */
-    private int moveToBlock(MemorySegment s, long from, int length) {
+    private int moveToBlock(MemorySegment source, long from, int length) {
         int block = memory.allocate(8 + length);
-        MemorySegment b = memory.slab(block);
+        MemorySegment blockSlab = memory.slab(block);
         long at = IndexMemory.offset(block);
-        b.set(IndexMemory.INT, at + 4, length);
-        MemorySegment.copy(s, from, b, at + 8, length);
+        blockSlab.set(IndexMemory.INT, at + 4, length);
+        MemorySegment.copy(source, from, blockSlab, at + 8, length);
         return block;
     }
 

@@ -5,7 +5,7 @@ import java.util.Arrays;
 /**
  * Delays freeing the memory blocks that have left the {@link KeyIndex}, until no reader of an older
  * version can still use them. Each published version has an <em>epoch</em>, a number that only
- * increases. The blocks that new readers cannot reach from the same epoch on form a <em>batch</em>.
+ * increases. A <em>batch</em> consists of the blocks that became unreachable in the same epoch.
  * There are two ring buffers, oldest first: one with the blocks' references, and one with the epoch
  * and size of each batch. Their sizes are powers of two.
  */
@@ -20,21 +20,21 @@ final class RetiredBlocks {
     private int batchCount;
 
     /** Number of blocks added since the last {@link #seal}. */
-    private int openBatch;
+    private int openBatchSize;
 
     RetiredBlocks(IndexMemory memory) {
         this.memory = memory;
     }
 
-    /** Adds a block that will be unreachable after the next publication. */
+    /** Adds a block that the next published version will no longer contain. */
     void add(int ref) {
         memory.retire(ref);
         if (refCount == refs.length) {
-            refs = unrolled(refs, refHead, refs.length * 2);
+            refs = copyToLargerRing(refs, refHead, refs.length * 2);
             refHead = 0;
         }
         refs[(refHead + refCount++) & (refs.length - 1)] = ref;
-        openBatch++;
+        openBatchSize++;
     }
 
     /**
@@ -42,7 +42,7 @@ final class RetiredBlocks {
      * epoch} on.
      */
     void seal(long epoch) {
-        if (openBatch == 0) {
+        if (openBatchSize == 0) {
             return;
         }
         if (batchCount == batchSizes.length) {
@@ -51,19 +51,19 @@ final class RetiredBlocks {
             for (int i = 0; i < size; i++) {
                 epochs[i] = batchEpochs[(batchHead + i) & (size - 1)];
             }
-            batchSizes = unrolled(batchSizes, batchHead, size * 2);
+            batchSizes = copyToLargerRing(batchSizes, batchHead, size * 2);
             batchEpochs = epochs;
             batchHead = 0;
         }
         int at = (batchHead + batchCount++) & (batchSizes.length - 1);
         batchEpochs[at] = epoch;
-        batchSizes[at] = openBatch;
-        openBatch = 0;
+        batchSizes[at] = openBatchSize;
+        openBatchSize = 0;
     }
 
-    /** Frees all blocks that readers of epoch {@code minimumPinned} and later cannot reach. */
-    void free(long minimumPinned) {
-        while (batchCount > 0 && batchEpochs[batchHead] <= minimumPinned) {
+    /** Frees all blocks that readers of {@code oldestReaderEpoch} and later epochs cannot reach. */
+    void free(long oldestReaderEpoch) {
+        while (batchCount > 0 && batchEpochs[batchHead] <= oldestReaderEpoch) {
             for (int i = batchSizes[batchHead]; i > 0; i--) {
                 memory.freeRetired(refs[refHead]);
                 refHead = (refHead + 1) & (refs.length - 1);
@@ -75,12 +75,14 @@ final class RetiredBlocks {
     }
 
     /** Number of blocks that are not freed yet. */
-    int waiting() {
+    int pendingBlocks() {
         return refCount;
     }
 
-    /** Copies a full ring to a larger array, with its oldest element, at {@code head}, first. */
-    private static int[] unrolled(int[] ring, int head, int size) {
+    /**
+     * Copies a full ring to a larger array. The oldest element moves from {@code head} to index 0.
+     */
+    private static int[] copyToLargerRing(int[] ring, int head, int size) {
         int[] result = Arrays.copyOf(ring, size);
         int first = ring.length - head;
         System.arraycopy(ring, head, result, 0, first);

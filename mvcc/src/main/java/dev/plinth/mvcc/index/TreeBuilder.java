@@ -22,12 +22,12 @@ final class TreeBuilder {
 
     // The finished nodes that have no parent yet, in order. Each separator is greater than all keys
     // before its node, and not greater than the node's first key.
-    private int[] refs = new int[256];
+    private int[] finishedNodeRefs = new int[256];
     private byte[][] separators = new byte[256][];
-    private int count;
+    private int finishedNodeCount;
 
     /** The separator before the leaf that is being filled. */
-    private byte[] separator = new byte[0];
+    private byte[] leafSeparator = new byte[0];
 
     TreeBuilder(TreeNodes nodes) {
         this.nodes = nodes;
@@ -38,10 +38,10 @@ final class TreeBuilder {
      */
     void add(byte[] key, byte[] record) {
         int entries = leaf.count();
-        if (entries > 0 && bytesWith(key, record) > LEAF_FILL_BYTES) {
+        if (entries > 0 && leafBytesWith(key, record) > LEAF_FILL_BYTES) {
             byte[] last = leaf.key(entries - 1);
             finishLeaf();
-            separator = LongKeys.separator(last, key, nodes);
+            leafSeparator = LongKeys.separator(last, key, nodes);
         }
         leaf.add(key, record);
         leafKeyBytes += key.length + RecordBuffer.varintSize(key.length);
@@ -51,41 +51,41 @@ final class TreeBuilder {
     /**
      * Adds a finished leaf.
      *
-     * @param before the leaf's separator: greater than all keys so far, and not greater than its
-     *     first key
+     * @param separatorBefore the leaf's separator: greater than all keys so far, and not greater
+     *     than its first key
      */
-    void addLeaf(byte[] before, int ref) {
+    void addLeaf(byte[] separatorBefore, int ref) {
         if (leaf.count() > 0) {
             finishLeaf();
         }
-        addNode(before, ref);
+        addNode(separatorBefore, ref);
     }
 
     /**
      * Sets the separator for the keys that follow. Call this before adding keys after {@link
      * #addLeaf}.
      *
-     * @param before greater than all keys so far, and not greater than the next one
+     * @param separatorBefore greater than all keys so far, and not greater than the next one
      */
-    void continueAt(byte[] before) {
+    void setNextSeparator(byte[] separatorBefore) {
         if (leaf.count() == 0) {
-            separator = before;
+            leafSeparator = separatorBefore;
         } else {
             // The keys continue the unfinished leaf, so the separator is not needed.
-            LongKeys.release(before, nodes);
+            LongKeys.release(separatorBefore, nodes);
         }
     }
 
     /** An upper limit for the size of the leaf with one more entry. */
-    private long bytesWith(byte[] key, byte[] record) {
+    private long leafBytesWith(byte[] key, byte[] record) {
         int entries = leaf.count() + 1;
         byte[] first = leaf.key(0);
-        int prefix = LongKeys.commonPrefix(first, key);
-        long keys = leafKeyBytes + key.length + RecordBuffer.varintSize(key.length);
+        int prefix = LongKeys.commonPrefixLength(first, key);
+        long keyBytes = leafKeyBytes + key.length + RecordBuffer.varintSize(key.length);
         // The common prefix is stored only once, and each entry has a slot of 2 bytes.
         return IndexNode.HEADER_BYTES
                 + prefix
-                + keys
+                + keyBytes
                 - (long) prefix * entries
                 + leafRecordBytes
                 + record.length
@@ -93,19 +93,19 @@ final class TreeBuilder {
     }
 
     private void finishLeaf() {
-        addNode(separator, leaf.build(0, leaf.count(), nodes.memory, nodes.stamp()));
+        addNode(leafSeparator, leaf.build(0, leaf.count(), nodes.memory, nodes.stamp()));
         leaf.clear();
         leafKeyBytes = 0;
         leafRecordBytes = 0;
     }
 
-    private void addNode(byte[] before, int ref) {
-        if (count == refs.length) {
-            refs = Arrays.copyOf(refs, count * 2);
-            separators = Arrays.copyOf(separators, count * 2);
+    private void addNode(byte[] separatorBefore, int ref) {
+        if (finishedNodeCount == finishedNodeRefs.length) {
+            finishedNodeRefs = Arrays.copyOf(finishedNodeRefs, finishedNodeCount * 2);
+            separators = Arrays.copyOf(separators, finishedNodeCount * 2);
         }
-        refs[count] = ref;
-        separators[count++] = before;
+        finishedNodeRefs[finishedNodeCount] = ref;
+        separators[finishedNodeCount++] = separatorBefore;
     }
 
     /** Finishes the tree. Returns its root, or 0 if it is empty. */
@@ -113,31 +113,33 @@ final class TreeBuilder {
         if (leaf.count() > 0) {
             finishLeaf();
         }
-        while (count > 1) {
+        while (finishedNodeCount > 1) {
             buildLevel();
         }
-        return count == 0 ? 0 : refs[0];
+        return finishedNodeCount == 0 ? 0 : finishedNodeRefs[0];
     }
 
     /** Puts the finished nodes below new branches, which replace them in the list. */
     private void buildLevel() {
-        int children = count;
+        int children = finishedNodeCount;
         BranchEntries branch = new BranchEntries();
-        byte[] before = separators[0];
-        count = 0;
+        byte[] branchSeparator = separators[0];
+        finishedNodeCount = 0;
         for (int i = 0; i < children; i++) {
             // The parents go to the start of the same arrays, where the children were already read.
-            int ref = refs[i];
-            byte[] own = separators[i];
-            branch.add(own, ref, nodes.liveOf(ref));
+            int ref = finishedNodeRefs[i];
+            byte[] childSeparator = separators[i];
+            branch.add(childSeparator, ref, nodes.liveCountOf(ref));
             int entries = branch.count();
             if (branch.branchBytes(0, entries) > TreeNodes.NODE_MAX_BYTES) {
-                addNode(before, branch.build(0, entries - 1, nodes.memory, nodes.stamp()));
+                // The last child does not fit. Finish the branch without it, and begin the next
+                // branch with it.
+                addNode(branchSeparator, branch.build(0, entries - 1, nodes.memory, nodes.stamp()));
                 branch.clear();
-                branch.add(own, ref, nodes.liveOf(ref));
-                before = own;
+                branch.add(childSeparator, ref, nodes.liveCountOf(ref));
+                branchSeparator = childSeparator;
             }
         }
-        addNode(before, branch.build(0, branch.count(), nodes.memory, nodes.stamp()));
+        addNode(branchSeparator, branch.build(0, branch.count(), nodes.memory, nodes.stamp()));
     }
 }

@@ -33,8 +33,8 @@ final class TreeNodes {
     }
 
     /**
-     * Frees a node, or a block of a long key, that has left the tree. If it was published, it is
-     * only freed after its last reader.
+     * Frees a block that has left the tree: a node, or the separate block of a long key. If it was
+     * published, it is only freed after its last reader.
      */
     void release(int ref) {
         if (IndexNode.stamp(memory.slab(ref), IndexMemory.offset(ref)) == stamp) {
@@ -45,41 +45,41 @@ final class TreeNodes {
     }
 
     /** Number of keys below a node that are not deleted. */
-    int liveOf(int ref) {
-        return IndexNode.live(memory.slab(ref), IndexMemory.offset(ref));
+    int liveCountOf(int ref) {
+        return IndexNode.liveCount(memory.slab(ref), IndexMemory.offset(ref));
     }
 
-    /** Number of bytes that a node uses. */
-    int usedOf(int ref) {
-        return IndexNode.used(memory.slab(ref), IndexMemory.offset(ref));
+    int usedBytesOf(int ref) {
+        return IndexNode.usedBytes(memory.slab(ref), IndexMemory.offset(ref));
     }
 
     /**
-     * Replaces child {@code i} of a branch, which is at offset {@code o} of slab {@code s}. Copies
-     * the branch, unless the writer created it since the last publication.
+     * Replaces child {@code i} of a branch. {@code slab} and {@code offset} are the branch's place
+     * in native memory. Copies the branch, unless the writer created it since the last publication.
      *
      * @return the branch or its copy
      */
-    int patchBranch(int ref, MemorySegment s, long o, int i, int child) {
-        int live = liveOf(child);
-        int delta = live - IndexNode.childLive(s, o, i);
-        if (IndexNode.stamp(s, o) == stamp) {
-            IndexNode.child(s, o, i, child);
-            IndexNode.childLive(s, o, i, live);
-            IndexNode.live(s, o, IndexNode.live(s, o) + delta);
-            return ref;
+    int replaceChild(int branchRef, MemorySegment slab, long offset, int i, int child) {
+        int live = liveCountOf(child);
+        int delta = live - IndexNode.childLiveCount(slab, offset, i);
+        if (IndexNode.stamp(slab, offset) == stamp) {
+            IndexNode.setChild(slab, offset, i, child);
+            IndexNode.setChildLiveCount(slab, offset, i, live);
+            IndexNode.setLiveCount(slab, offset, IndexNode.liveCount(slab, offset) + delta);
+            return branchRef;
         }
-        int used = IndexNode.used(s, o);
+        int used = IndexNode.usedBytes(slab, offset);
         int copy = memory.allocate(used);
-        MemorySegment t = memory.slab(copy);
-        long p = IndexMemory.offset(copy);
+        MemorySegment copySlab = memory.slab(copy);
+        long copyOffset = IndexMemory.offset(copy);
         // Skip the first four bytes, in which the allocator keeps the block's size.
-        MemorySegment.copy(s, o + 4, t, p + 4, used - 4);
-        IndexNode.stamp(t, p, stamp);
-        IndexNode.child(t, p, i, child);
-        IndexNode.childLive(t, p, i, live);
-        IndexNode.live(t, p, IndexNode.live(t, p) + delta);
-        release(ref);
+        MemorySegment.copy(slab, offset + 4, copySlab, copyOffset + 4, used - 4);
+        IndexNode.setStamp(copySlab, copyOffset, stamp);
+        IndexNode.setChild(copySlab, copyOffset, i, child);
+        IndexNode.setChildLiveCount(copySlab, copyOffset, i, live);
+        IndexNode.setLiveCount(
+                copySlab, copyOffset, IndexNode.liveCount(copySlab, copyOffset) + delta);
+        release(branchRef);
         return copy;
     }
 }

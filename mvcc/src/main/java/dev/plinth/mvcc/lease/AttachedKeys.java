@@ -16,30 +16,30 @@ final class AttachedKeys {
      * The array is not copied, so do not change it afterwards.
      */
     boolean attach(Lease lease, byte[] key) {
-        ByteKey name = new ByteKey(key);
-        Lease before = leaseOfKey.put(name, lease);
-        if (before != null && before.id != lease.id) {
+        ByteKey mapKey = new ByteKey(key);
+        Lease previousLease = leaseOfKey.put(mapKey, lease);
+        if (previousLease != null && previousLease.id != lease.id) {
             throw new IllegalStateException(
                     "cannot attach a key to lease %x: it is still attached to lease %x"
-                            .formatted(lease.id, before.id));
+                            .formatted(lease.id, previousLease.id));
         }
-        if (lease.keys.add(name)) {
+        if (lease.keys.add(mapKey)) {
             lease.keysChanged(key.length);
             if (lease.accessCache != null) {
                 // The next permission check for this lease must include the new key.
-                lease.accessCache.attached(name, lease.keys.size());
+                lease.accessCache.onKeyAttached(mapKey, lease.keys.size());
             }
         }
-        return before == null;
+        return previousLease == null;
     }
 
     /** Detaches a key. Returns false if it was not attached to this lease. */
     boolean detach(Lease lease, byte[] key) {
-        ByteKey name = new ByteKey(key);
-        if (!lease.keys.remove(name)) {
+        ByteKey mapKey = new ByteKey(key);
+        if (!lease.keys.remove(mapKey)) {
             return false;
         }
-        leaseOfKey.remove(name);
+        leaseOfKey.remove(mapKey);
         lease.keysChanged(-key.length);
         return true;
     }

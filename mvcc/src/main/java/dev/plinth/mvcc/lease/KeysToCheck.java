@@ -14,15 +14,15 @@ public final class KeysToCheck {
     final LeaseAccessCache accessCache;
 
     /**
-     * How many attachments the cache had counted when this list was made. A higher count later
-     * means that the list is incomplete.
+     * How many keys had been attached to the lease when this list was made, by the cache's count. A
+     * higher count later means that the list is incomplete.
      */
-    final long attachments;
+    final long attachmentCount;
 
     KeysToCheck(List<byte[]> keys, LeaseAccessCache accessCache) {
         this.keys = keys;
         this.accessCache = accessCache;
-        this.attachments = accessCache.attachments();
+        this.attachmentCount = accessCache.attachmentCount();
     }
 
     /** The keys, in any order. */

@@ -26,7 +26,7 @@ final class Lease {
     long remainingTtlSeconds;
 
     /** When the primary asked for a checkpoint that is not applied yet; {@link #NEVER} if none. */
-    long checkpointAskedNanos = NEVER;
+    long checkpointRequestedNanos = NEVER;
 
     /** When the lease expires; {@link #NEVER} on members that are not primary. */
     volatile long expiryNanos = NEVER;
@@ -74,7 +74,9 @@ final class Lease {
 
     /** Starts the lifetime again, and adds {@code extendNanos} to it. */
     void refresh(long nowNanos, long extendNanos) {
-        expiryNanos = later(later(nowNanos, lifetimeSeconds() * NANOS_PER_SECOND), extendNanos);
+        expiryNanos =
+                saturatedAdd(
+                        saturatedAdd(nowNanos, lifetimeSeconds() * NANOS_PER_SECOND), extendNanos);
     }
 
     /**
@@ -82,7 +84,7 @@ final class Lease {
      * lifetime on a new primary.
      */
     boolean isCheckpointed() {
-        return remainingTtlSeconds > 0 || checkpointAskedNanos != NEVER;
+        return remainingTtlSeconds > 0 || checkpointRequestedNanos != NEVER;
     }
 
     boolean isExpired(long nowNanos) {
@@ -103,8 +105,8 @@ final class Lease {
     }
 
     /** Adds a duration to a time. Returns {@link #NEVER} if the sum overflows. */
-    static long later(long nanos, long by) {
-        long sum = nanos + by;
-        return by > 0 && sum < nanos ? NEVER : sum;
+    static long saturatedAdd(long nanos, long durationNanos) {
+        long sum = nanos + durationNanos;
+        return durationNanos > 0 && sum < nanos ? NEVER : sum;
     }
 }

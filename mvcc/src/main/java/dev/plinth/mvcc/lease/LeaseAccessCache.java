@@ -13,39 +13,39 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseAccessCache {
     /** Who passed the last check; null if no one is remembered. */
-    private @Nullable Object passed;
+    private @Nullable Object authorizedUser;
 
-    private final List<ByteKey> attachedSince = new ArrayList<>(0);
+    private final List<ByteKey> attachedSinceCheck = new ArrayList<>(0);
 
     /** How many keys have been attached during the life of this object. */
-    private long attachments;
+    private long attachmentCount;
 
     /**
      * Notes a new key.
      *
-     * @param keys how many keys the lease has now
+     * @param keyCount how many keys the lease has now
      */
-    void attached(ByteKey key, int keys) {
-        attachments++;
-        if (passed == null) {
+    void onKeyAttached(ByteKey key, int keyCount) {
+        attachmentCount++;
+        if (authorizedUser == null) {
             return;
         }
-        if (attachedSince.size() >= keys) {
+        if (attachedSinceCheck.size() >= keyCount) {
             // Many of the listed keys have been detached again, so checking all current keys is now
             // less work than checking the list.
             forget();
         } else {
-            attachedSince.add(key);
+            attachedSinceCheck.add(key);
         }
     }
 
     private void forget() {
-        passed = null;
-        attachedSince.clear();
+        authorizedUser = null;
+        attachedSinceCheck.clear();
     }
 
-    long attachments() {
-        return attachments;
+    long attachmentCount() {
+        return attachmentCount;
     }
 
     /**
@@ -54,23 +54,25 @@ final class LeaseAccessCache {
      * @param all the lease's current keys. Those that are no longer attached need no check
      */
     Stream<ByteKey> uncheckedKeys(Object who, Set<ByteKey> all) {
-        return who.equals(passed) ? attachedSince.stream().filter(all::contains) : all.stream();
+        return who.equals(authorizedUser)
+                ? attachedSinceCheck.stream().filter(all::contains)
+                : all.stream();
     }
 
     /** Whether {@code who} has passed, and no key has been attached since. */
-    boolean covers(Object who) {
-        return attachedSince.isEmpty() && who.equals(passed);
+    boolean isFullyCheckedFor(Object who) {
+        return attachedSinceCheck.isEmpty() && who.equals(authorizedUser);
     }
 
     /**
      * Remembers that {@code who} passed, unless keys were attached during the check.
      *
-     * @param attachmentsBefore the result of {@link #attachments()} when the check began
+     * @param attachmentsBefore the result of {@link #attachmentCount()} when the check began
      */
-    void pass(Object who, long attachmentsBefore) {
-        if (attachments == attachmentsBefore) {
+    void recordPassedCheck(Object who, long attachmentsBefore) {
+        if (attachmentCount == attachmentsBefore) {
             forget();
-            passed = who;
+            authorizedUser = who;
         }
     }
 }

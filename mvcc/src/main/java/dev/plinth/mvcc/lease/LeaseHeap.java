@@ -36,10 +36,10 @@ final class LeaseHeap {
                 times = Arrays.copyOf(times, size * 2);
             }
             place(size++, id, time);
-            up(size - 1);
+            siftUp(size - 1);
         } else {
             times[at] = time;
-            down(up(at));
+            siftDown(siftUp(at));
         }
     }
 
@@ -52,7 +52,7 @@ final class LeaseHeap {
         if (at < size) {
             long moved = ids[size];
             place(at, moved, times[size]);
-            down(up(at));
+            siftDown(siftUp(at));
         }
     }
 
@@ -62,7 +62,7 @@ final class LeaseHeap {
     }
 
     /** Moves a lease toward the root as far as its time requires, and returns its new position. */
-    private int up(int from) {
+    private int siftUp(int from) {
         int at = from;
         while (at > 0) {
             int parent = (at - 1) / 2;
@@ -76,7 +76,7 @@ final class LeaseHeap {
     }
 
     /** Moves a lease away from the root as far as its time requires. */
-    private void down(int from) {
+    private void siftDown(int from) {
         int at = from;
         while (true) {
             int child = 2 * at + 1;

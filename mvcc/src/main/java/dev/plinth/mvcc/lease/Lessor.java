@@ -24,21 +24,22 @@ import org.jspecify.annotations.Nullable;
 /**
  * Manages leases: their lifetimes, the keys attached to them, and which leases are due to be
  * revoked or checkpointed. A <em>checkpoint</em> records the remaining lifetime in the raft log,
- * for the next leader.
+ * for the next leader. The lessor also tracks which keys of a lease still need a user's permission
+ * check ({@link #keysToCheck}).
  *
  * <p>{@link #grant}, {@link #revoke} and {@link #checkpoint} are effects of raft entries. They run
  * on the apply thread and are deterministic; time only affects the local expiry times. Leases only
  * expire on the <em>primary</em> lessor, which is the leader's. Any thread may call the other
  * methods. All times are monotonic nanoseconds passed in by the caller, and never negative.
  *
- * <p>The primary role belongs to a raft term. One thread starts it (the apply loop) and another
- * ends it (the raft loop), so we may hear of a term's end before its start. {@link #promote} then
- * does nothing. This prevents a lessor from staying primary after its member lost the leadership,
- * and from expiring leases that are being renewed elsewhere.
+ * <p>A lessor is primary for one raft term. The apply loop calls {@link #promote}, and the raft
+ * loop calls {@link #demote}, so a term's demotion may arrive before its promotion. {@link
+ * #promote} then does nothing. Otherwise the lessor would stay primary after its member lost the
+ * leadership, and expire leases that are being renewed elsewhere.
  *
- * <p>There is one lock. A copy of a lease's keys, or a change of the role, may hold it for long. So
+ * <p>There is one lock. Copying a lease's keys, a promotion and a demotion may hold it for long. So
  * an event loop only uses {@link #tryRenew}, {@link #needsNoCheck} and the methods that take no
- * lock. Lists are sorted without it, and callbacks for waiting renewals run without it too.
+ * lock. Sorting and the callbacks for waiting renewals run outside the lock.
  */
 public final class Lessor {
     private static final long NOT_PRIMARY = 0;
@@ -72,8 +73,8 @@ public final class Lessor {
     /** The leases by ID. Changed with the lock held, and also read without it. */
     private volatile Map<Long, Lease> leases = new ConcurrentHashMap<>();
 
-    /** Whether the last short wait for the lock was in vain. This is only a hint. */
-    private volatile boolean isHeldLong;
+    /** Whether {@link #tryLockBriefly} failed the last time. This is only a hint. */
+    private volatile boolean didLastLockAttemptFail;
 
     private Backend backend;
     private volatile BooleanSupplier persistsCheckpoints;
@@ -87,7 +88,7 @@ public final class Lessor {
     private long oldLeaderRenewsUntilNanos;
 
     /** This member no longer leads this term or any earlier one. */
-    private long endedTerm;
+    private long lastEndedTerm;
 
     private Lessor(Backend backend, LessorOptions options) {
         this.backend = backend;
@@ -224,6 +225,7 @@ public final class Lessor {
     }
 
     private void addHeapBytes(long bytes) {
+        // Not atomic, but the caller holds the lock.
         long sum = heapBytes + bytes;
         heapBytes = sum;
     }
@@ -254,12 +256,14 @@ public final class Lessor {
                     continue;
                 }
                 lease.remainingTtlSeconds = checkpoint.remainingTtlSeconds();
-                // Stop waiting for the periodic checkpoint that we asked for, if this is it. A
-                // renewal's checkpoint (remaining time 0) can overtake it, so then we keep waiting,
-                // unless the retry time has passed and we consider it lost.
+                // Decide whether the periodic checkpoint that round() has asked for is still
+                // pending. If the remaining time is above 0, this is that checkpoint. If it is 0,
+                // this one comes from a renewal. The periodic one may then still be on its way,
+                // unless it was requested so long ago that it counts as lost.
                 if (lease.remainingTtlSeconds > 0
-                        || lease.checkpointAskedNanos <= nowNanos - options.expiredRetryNanos()) {
-                    lease.checkpointAskedNanos = Lease.NEVER;
+                        || lease.checkpointRequestedNanos
+                                <= nowNanos - options.expiredRetryNanos()) {
+                    lease.checkpointRequestedNanos = Lease.NEVER;
                 }
                 if (persists) {
                     persist(lease);
@@ -364,9 +368,9 @@ public final class Lessor {
         record Renewed(long ttlSeconds) implements Renewal {}
 
         /**
-         * The lease has expired and is being revoked. Ask again when the callback {@code settled},
-         * which was passed with the renewal, runs. It runs once, on another thread, when the lease
-         * is gone or this member is no longer primary.
+         * The lease has expired and is being revoked. Ask again when the {@code retryCallback} that
+         * was passed with the renewal runs. It runs once, on another thread, when the lease is gone
+         * or this member is no longer primary.
          */
         record Expired() implements Renewal {}
 
@@ -381,40 +385,40 @@ public final class Lessor {
     /**
      * Renews a lease. Only works on the primary.
      *
-     * @param settled runs when it is time to ask again, but only if the result is {@link
+     * @param retryCallback runs when it is time to ask again, but only if the result is {@link
      *     Renewal.Expired}
      * @throws dev.plinth.mvcc.error.MvccException not found, or not primary
      */
-    public Renewal renew(long id, long nowNanos, Runnable settled) {
+    public Renewal renew(long id, long nowNanos, Runnable retryCallback) {
         lock.lock();
         try {
-            return renewLocked(id, nowNanos, settled);
+            return renewLocked(id, nowNanos, retryCallback);
         } finally {
             lock.unlock();
         }
     }
 
     /** Like {@link #renew}, but does nothing and returns null if that would have to wait long. */
-    public @Nullable Renewal tryRenew(long id, long nowNanos, Runnable settled) {
+    public @Nullable Renewal tryRenew(long id, long nowNanos, Runnable retryCallback) {
         if (!tryLockBriefly()) {
             return null;
         }
         try {
-            return renewLocked(id, nowNanos, settled);
+            return renewLocked(id, nowNanos, retryCallback);
         } finally {
             lock.unlock();
         }
     }
 
-    private Renewal renewLocked(long id, long nowNanos, Runnable settled) {
+    private Renewal renewLocked(long id, long nowNanos, Runnable retryCallback) {
         if (primaryTerm == NOT_PRIMARY) {
             throw Reason.NOT_PRIMARY_LESSOR.exception();
         }
         Lease lease = require(id);
-        // Check the flag too: round() may have reported the lease as expired, with a later time
-        // than the caller's, before we got the lock.
+        // Check the flag too. While we waited for the lock, round() may have run with a later time
+        // than nowNanos, and reported the lease as expired.
         if (lease.isReportedExpired || lease.isExpired(nowNanos)) {
-            lease.waiters.add(settled);
+            lease.waiters.add(retryCallback);
             return new Renewal.Expired();
         }
         if (lease.isCheckpointed() && options.checkpointIntervalNanos() > 0) {
@@ -428,24 +432,25 @@ public final class Lessor {
     }
 
     /**
-     * Tries to take the lock with a short wait, and returns whether it got it. While another thread
-     * holds it for long, only the first caller waits, or the short waits would add up.
+     * Tries to take the lock with a short wait, and returns whether it got it. After a failed
+     * attempt, callers do not wait until one of them gets the lock again. Otherwise the short waits
+     * would add up while another thread holds the lock for long.
      */
     private boolean tryLockBriefly() {
-        boolean wasHeldLong = isHeldLong;
+        boolean hadFailedBefore = didLastLockAttemptFail;
         boolean isLocked;
         try {
             isLocked =
                     lock.tryLock()
-                            || (!wasHeldLong
+                            || (!hadFailedBefore
                                     && lock.tryLock(SHORT_WAIT_NANOS, TimeUnit.NANOSECONDS));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             return false;
         }
-        // Write the volatile hint only if it was wrong.
-        if (wasHeldLong == isLocked) {
-            isHeldLong = !isLocked;
+        // Write the volatile field only if its value changes.
+        if (hadFailedBefore == isLocked) {
+            didLastLockAttemptFail = !isLocked;
         }
         return isLocked;
     }
@@ -513,8 +518,8 @@ public final class Lessor {
     public record KeysSize(int count, long bytes) {}
 
     /**
-     * The number and size of a lease's keys. Takes no lock, so the two figures may be a key apart.
-     * An unknown lease has no keys.
+     * The number and size of a lease's keys. Takes no lock, so one figure may include a key that
+     * the other does not. An unknown lease has no keys.
      */
     public KeysSize keysSize(long id) {
         Lease lease = leases.get(id);
@@ -541,8 +546,8 @@ public final class Lessor {
      * Finds the keys of a lease for which a user has not passed the permission check yet; none if
      * the lease does not exist.
      *
-     * @param who identifies the user together with their permissions. It must not equal an earlier
-     *     value for the same user with other permissions
+     * @param who identifies the user together with their permissions. It is the key of a cache, so
+     *     it must change when the permissions change
      */
     public KeysToCheck keysToCheck(long id, Object who) {
         lock.lock();
@@ -577,7 +582,7 @@ public final class Lessor {
             return false;
         }
         try {
-            return lease.accessCache != null && lease.accessCache.covers(who);
+            return lease.accessCache != null && lease.accessCache.isFullyCheckedFor(who);
         } finally {
             lock.unlock();
         }
@@ -587,7 +592,7 @@ public final class Lessor {
     public void passed(Object who, KeysToCheck checked) {
         lock.lock();
         try {
-            checked.accessCache.pass(who, checked.attachments);
+            checked.accessCache.recordPassedCheck(who, checked.attachmentCount);
         } finally {
             lock.unlock();
         }
@@ -606,21 +611,21 @@ public final class Lessor {
 
     /**
      * Makes this lessor primary, because its member leads the term. All leases get their full
-     * lifetime (or the one from the last checkpoint) plus {@code extendNanos}, and a renewal within
-     * that extra time does not shorten any of them.
+     * lifetime (or the one from the last checkpoint) plus {@code extendNanos}. A renewal during
+     * that extra time does not move a lease's expiry earlier.
      *
      * <p>Does nothing if {@link #demote} has already ended that term. A second call in the same
-     * term does nothing either, because the revocation of an expired lease may be on its way, and
-     * must not be overtaken by a renewal.
+     * term does nothing either: it would make expired leases renewable again, although their
+     * revocation may already be proposed.
      */
     public void promote(long term, long extendNanos, long nowNanos) {
         lock.lock();
         try {
-            if (term <= endedTerm || term == primaryTerm) {
+            if (term <= lastEndedTerm || term == primaryTerm) {
                 return;
             }
             primaryTerm = term;
-            oldLeaderRenewsUntilNanos = Lease.later(nowNanos, extendNanos);
+            oldLeaderRenewsUntilNanos = Lease.saturatedAdd(nowNanos, extendNanos);
             for (Lease lease : leases.values()) {
                 lease.isReportedExpired = false;
                 lease.refresh(nowNanos, extendNanos);
@@ -650,8 +655,8 @@ public final class Lessor {
         List<Runnable> callbacks = List.of();
         lock.lock();
         try {
-            endedTerm = Math.max(endedTerm, term);
-            if (primaryTerm <= endedTerm) {
+            lastEndedTerm = Math.max(lastEndedTerm, term);
+            if (primaryTerm <= lastEndedTerm) {
                 callbacks = stopBeingPrimary();
             }
         } finally {
@@ -671,7 +676,7 @@ public final class Lessor {
     private long lastTerm() {
         lock.lock();
         try {
-            return Math.max(primaryTerm, endedTerm);
+            return Math.max(primaryTerm, lastEndedTerm);
         } finally {
             lock.unlock();
         }
@@ -688,7 +693,7 @@ public final class Lessor {
         for (Lease lease : leases.values()) {
             lease.expiryNanos = Lease.NEVER;
             lease.isReportedExpired = false;
-            lease.checkpointAskedNanos = Lease.NEVER;
+            lease.checkpointRequestedNanos = Lease.NEVER;
             callbacks.addAll(lease.waiters);
             lease.waiters = new ArrayList<>(0);
         }
@@ -713,8 +718,8 @@ public final class Lessor {
             if (primaryTerm == NOT_PRIMARY) {
                 return LeaseWork.NONE;
             }
-            List<Long> expired = schedule.dueForRevocation(leases, nowNanos);
-            List<LeaseCheckpoint> due = schedule.dueForCheckpoint(leases, nowNanos);
+            List<Long> expired = schedule.takeExpired(leases, nowNanos);
+            List<LeaseCheckpoint> due = schedule.takeDueCheckpoints(leases, nowNanos);
             return expired.isEmpty() && due.isEmpty()
                     ? LeaseWork.NONE
                     : new LeaseWork(primaryTerm, expired, due);
@@ -730,7 +735,7 @@ public final class Lessor {
     public long idleNanos(long nowNanos) {
         lock.lock();
         try {
-            return schedule.idleNanos(nowNanos);
+            return schedule.nanosUntilNextDue(nowNanos);
         } finally {
             lock.unlock();
         }

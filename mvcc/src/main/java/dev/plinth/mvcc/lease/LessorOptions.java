@@ -9,8 +9,8 @@ import java.util.function.BooleanSupplier;
  * full lifetime.
  *
  * @param minTtlSeconds minimum lifetime; shorter requests get this one
- * @param expiredRetryNanos how long to wait before reporting an expired lease again that was not
- *     revoked
+ * @param expiredRetryNanos how long the lessor waits for an expired lease to be revoked before it
+ *     reports the lease again
  * @param revokesPerRound maximum number of leases that one round reports
  * @param checkpointIntervalNanos time between two checkpoints of a lease; 0 for no checkpoints
  * @param persistsCheckpoints whether to write the remaining lifetimes of a checkpoint to the

@@ -9,8 +9,8 @@ package dev.plinth.mvcc.quota;
 final class NamespaceQuota {
     private final byte[] prefix;
     private volatile QuotaLimits limits;
-    private volatile long bytes;
-    private volatile long keys;
+    private volatile long usedBytes;
+    private volatile long keyCount;
 
     NamespaceQuota(byte[] prefix, QuotaLimits limits) {
         this.prefix = prefix;
@@ -22,7 +22,7 @@ final class NamespaceQuota {
         return prefix;
     }
 
-    void limits(QuotaLimits newLimits) {
+    void setLimits(QuotaLimits newLimits) {
         limits = newLimits;
     }
 
@@ -30,18 +30,18 @@ final class NamespaceQuota {
      * Adds to the usage; negative numbers reduce it. Only one thread writes, so this need not be
      * atomic.
      */
-    void add(long bytesMore, long keysMore) {
-        long bytesNow = bytes;
-        long keysNow = keys;
-        bytes = bytesNow + bytesMore;
-        keys = keysNow + keysMore;
+    void add(long addedBytes, long addedKeys) {
+        long bytesNow = usedBytes;
+        long keysNow = keyCount;
+        usedBytes = bytesNow + addedBytes;
+        keyCount = keysNow + addedKeys;
         // This is an assert, which only tests enable. All members count alike, so a failing check
         // in production would stop the whole cluster.
-        assert bytes >= 0 && keys >= 0 : this;
+        assert usedBytes >= 0 && keyCount >= 0 : this;
     }
 
     NamespaceUsage usage() {
-        return new NamespaceUsage(prefix, bytes, keys, limits);
+        return new NamespaceUsage(prefix, usedBytes, keyCount, limits);
     }
 
     @Override

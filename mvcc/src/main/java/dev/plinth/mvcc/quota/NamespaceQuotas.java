@@ -8,11 +8,12 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a store's quotas on key prefixes, which the code calls namespaces, and counts their usage.
+ * Keeps a store's quotas on key prefixes, which the code calls namespaces, counts their usage, and
+ * tells whether a change would exceed them.
  *
  * <p><b>How to set them.</b> A key {@code /plinth/quota/P}, with a value in the format of {@link
- * QuotaLimits}, limits the keys that start with the bytes {@code P}. An invalid value sets no
- * limit. So quotas are replicated, watched, protected and backed up like any other key. Keys below
+ * QuotaLimits}, limits the keys that start with the bytes {@code P}. So quotas are replicated,
+ * watched, protected and backed up like any other key. An invalid value sets no limit. Keys below
  * {@code /plinth/quota/} never count, so it is always possible to raise a limit. A changed quota
  * applies from the next transaction on.
  *
@@ -31,15 +32,19 @@ public final class NamespaceQuotas {
     /** The prefix of quota keys, in ASCII. */
     public static final String SPACE = "/plinth/quota/";
 
-    /** The heap that a quota takes besides its prefix. */
+    /**
+     * An estimate of the heap bytes of one quota's objects, without its prefix. This is not a
+     * limit.
+     */
     public static final long QUOTA_BYTES = 160;
 
     private static final byte[] QUOTA_KEY_PREFIX = SPACE.getBytes(StandardCharsets.US_ASCII);
 
+    /** The value of {@link #settledRevision} while a transaction changes the counts. */
     private static final long UNSETTLED = -1;
 
     /** The quota keys that the current transaction has written or deleted. */
-    private final List<byte[]> touched = new ArrayList<>();
+    private final List<byte[]> changedQuotaKeys = new ArrayList<>();
 
     private final LongAdder refusals = new LongAdder();
     private volatile QuotaTable table = QuotaTable.EMPTY;
@@ -70,8 +75,8 @@ public final class NamespaceQuotas {
 
     /**
      * The revision that the counts belong to, or -1 while a transaction changes them. It is only
-     * maintained while there are quotas. If this is the same before and after reading the counts,
-     * they belong to that revision.
+     * maintained while there are quotas. A reader calls this before and after it reads the counts.
+     * If it gets the same revision twice, the counts are consistent.
      */
     public long settledRevision() {
         return settledRevision;
@@ -89,39 +94,44 @@ public final class NamespaceQuotas {
 
     /** Whether a key counts for any quota. */
     public boolean concerns(byte[] key) {
-        QuotaTable now = table;
-        return !now.isEmpty() && covering(now, key) != QuotaTable.NONE;
+        QuotaTable currentTable = table;
+        return !currentTable.isEmpty() && longestPrefixOf(currentTable, key) != QuotaTable.NONE;
     }
 
     /**
      * Position in the table of the longest prefix for which a key counts. The table's parent links
      * lead from there to the shorter ones.
      */
-    private static int covering(QuotaTable now, byte[] key) {
-        return isQuotaKey(key) ? QuotaTable.NONE : now.covering(key);
+    private static int longestPrefixOf(QuotaTable quotaTable, byte[] key) {
+        return isQuotaKey(key) ? QuotaTable.NONE : quotaTable.longestPrefixOf(key);
     }
 
     /**
      * Finds the longest prefix whose limit would be exceeded if the size of a key changed. Returns
      * null if there is none.
      *
-     * @param before its current size in bytes; {@link LiveKeys#ABSENT} if it does not exist
-     * @param after its new size
+     * @param oldSize its current size in bytes; {@link LiveKeys#ABSENT} if it does not exist
+     * @param newSize its new size
      */
-    public @Nullable QuotaExcess excess(byte[] key, long before, long after) {
-        QuotaTable now = table;
-        long bytesMore = after - Math.max(0, before);
-        long keysMore = before == LiveKeys.ABSENT ? 1 : 0;
-        for (int i = covering(now, key); i != QuotaTable.NONE; i = now.parent(i)) {
-            NamespaceUsage usage = now.at(i).usage();
-            if (usage.exceededBy(bytesMore, keysMore)) {
-                return new QuotaExcess(usage, bytesMore, keysMore);
+    public @Nullable QuotaExcess excess(byte[] key, long oldSize, long newSize) {
+        QuotaTable currentTable = table;
+        long addedBytes = newSize - Math.max(0, oldSize);
+        long addedKeys = oldSize == LiveKeys.ABSENT ? 1 : 0;
+        for (int i = longestPrefixOf(currentTable, key);
+                i != QuotaTable.NONE;
+                i = currentTable.parent(i)) {
+            NamespaceUsage usage = currentTable.at(i).usage();
+            if (usage.exceededBy(addedBytes, addedKeys)) {
+                return new QuotaExcess(usage, addedBytes, addedKeys);
             }
         }
         return null;
     }
 
-    /** Starts planning changes that will be made together on top of this state. */
+    /**
+     * Returns an empty plan, with which several changes to this state can be checked against the
+     * quotas together.
+     */
     public PlannedChanges plan(LiveKeys state) {
         return new PlannedChanges(table, state);
     }
@@ -131,28 +141,30 @@ public final class NamespaceQuotas {
     /**
      * Records that the size of a key has changed.
      *
-     * @param before {@link LiveKeys#ABSENT} if it did not exist
-     * @param after {@link LiveKeys#ABSENT} if it no longer exists
+     * @param oldSize {@link LiveKeys#ABSENT} if it did not exist
+     * @param newSize {@link LiveKeys#ABSENT} if it no longer exists
      */
-    public void changed(byte[] key, long before, long after) {
-        QuotaTable now = table;
+    public void changed(byte[] key, long oldSize, long newSize) {
+        QuotaTable currentTable = table;
         settledRevision = UNSETTLED;
-        long bytesMore = Math.max(0, after) - Math.max(0, before);
-        int keysMore = (after == LiveKeys.ABSENT ? 0 : 1) - (before == LiveKeys.ABSENT ? 0 : 1);
-        for (int i = covering(now, key); i != QuotaTable.NONE; i = now.parent(i)) {
-            now.at(i).add(bytesMore, keysMore);
+        long addedBytes = Math.max(0, newSize) - Math.max(0, oldSize);
+        int addedKeys = (newSize == LiveKeys.ABSENT ? 0 : 1) - (oldSize == LiveKeys.ABSENT ? 0 : 1);
+        for (int i = longestPrefixOf(currentTable, key);
+                i != QuotaTable.NONE;
+                i = currentTable.parent(i)) {
+            currentTable.at(i).add(addedBytes, addedKeys);
         }
     }
 
     /** Records that a quota key was written or deleted. {@link #settle} will handle it. */
     public void touched(byte[] quotaKey) {
         settledRevision = UNSETTLED;
-        touched.add(quotaKey);
+        changedQuotaKeys.add(quotaKey);
     }
 
     /** Whether the transaction has written or deleted quota keys. */
     public boolean isTouched() {
-        return !touched.isEmpty();
+        return !changedQuotaKeys.isEmpty();
     }
 
     /**
@@ -160,10 +172,10 @@ public final class NamespaceQuotas {
      * {@link #isTouched} is true, before it becomes visible.
      */
     public void settle(LiveKeys state) {
-        for (byte[] key : touched) {
-            set(prefixOf(key), limitsOf(key, state), state);
+        for (byte[] key : changedQuotaKeys) {
+            setQuota(prefixOf(key), limitsOf(key, state), state);
         }
-        touched.clear();
+        changedQuotaKeys.clear();
     }
 
     /** Records that a transaction has ended and its revision is visible. */
@@ -179,22 +191,22 @@ public final class NamespaceQuotas {
     }
 
     /** Creates or changes the quota of a prefix, or removes it if {@code limits} is null. */
-    private void set(byte[] prefix, @Nullable QuotaLimits limits, LiveKeys state) {
+    private void setQuota(byte[] prefix, @Nullable QuotaLimits limits, LiveKeys state) {
         List<NamespaceQuota> quotas = new ArrayList<>(table.all());
-        NamespaceQuota known =
+        NamespaceQuota existing =
                 quotas.stream()
                         .filter(quota -> Arrays.equals(quota.prefix(), prefix))
                         .findFirst()
                         .orElse(null);
-        if (known != null && limits != null) {
-            known.limits(limits);
+        if (existing != null && limits != null) {
+            existing.setLimits(limits);
             return;
         }
-        if (known != null) {
-            quotas.remove(known);
+        if (existing != null) {
+            quotas.remove(existing);
         } else if (limits != null) {
             NamespaceQuota quota = new NamespaceQuota(prefix, limits);
-            visitCountedKeys(prefix, state, (_, size) -> quota.add(size, /* keysMore= */ 1));
+            visitCountedKeys(prefix, state, (_, size) -> quota.add(size, /* addedKeys= */ 1));
             quotas.add(quota);
         } else {
             return;
@@ -205,7 +217,7 @@ public final class NamespaceQuotas {
     /** Reads the quotas of a store and counts their usage, after a start or a snapshot. */
     public void restore(LiveKeys state) {
         settledRevision = UNSETTLED;
-        touched.clear();
+        changedQuotaKeys.clear();
         List<byte[]> quotaKeys = new ArrayList<>();
         state.visit(QUOTA_KEY_PREFIX, endOf(QUOTA_KEY_PREFIX), (key, _) -> quotaKeys.add(key));
         List<NamespaceQuota> quotas = new ArrayList<>();
@@ -220,15 +232,19 @@ public final class NamespaceQuotas {
             // Visit only the outermost prefixes. That also counts their keys for the nested ones.
             if (restored.parent(i) == QuotaTable.NONE) {
                 visitCountedKeys(
-                        restored.at(i).prefix(), state, (key, size) -> add(restored, key, size));
+                        restored.at(i).prefix(),
+                        state,
+                        (key, size) -> countKey(restored, key, size));
             }
         }
         table = restored;
     }
 
-    private static void add(QuotaTable to, byte[] key, long size) {
-        for (int i = to.covering(key); i != QuotaTable.NONE; i = to.parent(i)) {
-            to.at(i).add(size, /* keysMore= */ 1);
+    private static void countKey(QuotaTable quotaTable, byte[] key, long size) {
+        for (int i = quotaTable.longestPrefixOf(key);
+                i != QuotaTable.NONE;
+                i = quotaTable.parent(i)) {
+            quotaTable.at(i).add(size, /* addedKeys= */ 1);
         }
     }
 

@@ -14,20 +14,20 @@ import java.util.Locale;
 public record NamespaceUsage(byte[] prefix, long bytes, long keys, QuotaLimits limits) {
 
     /**
-     * Whether this change would exceed a limit. Only growth can, even if the usage is already above
-     * the limit.
+     * Whether this change would exceed a limit. A change that does not increase the usage is
+     * allowed, even if the usage is already above the limit.
      */
-    boolean exceededBy(long bytesMore, long keysMore) {
-        return bytesExceededBy(bytesMore) || isAbove(keys, keysMore, limits.keysMax());
+    boolean exceededBy(long addedBytes, long addedKeys) {
+        return bytesExceededBy(addedBytes) || growsBeyond(keys, addedKeys, limits.keysMax());
     }
 
     /** Whether this increase would exceed the limit on bytes. */
-    public boolean bytesExceededBy(long bytesMore) {
-        return isAbove(bytes, bytesMore, limits.bytesMax());
+    public boolean bytesExceededBy(long addedBytes) {
+        return growsBeyond(bytes, addedBytes, limits.bytesMax());
     }
 
-    private static boolean isAbove(long used, long more, long max) {
-        return max != QuotaLimits.NONE && more > 0 && used + more > max;
+    private static boolean growsBeyond(long used, long added, long max) {
+        return max != QuotaLimits.NONE && added > 0 && used + added > max;
     }
 
     @Override

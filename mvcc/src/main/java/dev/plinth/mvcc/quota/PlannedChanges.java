@@ -16,31 +16,31 @@ public final class PlannedChanges {
     private final LiveKeys state;
 
     /** New sizes of the keys that were put, and not deleted afterwards. */
-    private final TreeMap<byte[], Long> sizes = new TreeMap<>(Arrays::compareUnsigned);
+    private final TreeMap<byte[], Long> putSizes = new TreeMap<>(Arrays::compareUnsigned);
 
     /**
      * Maps the start of each deleted interval to its end. The intervals do not overlap. An empty
      * end means no upper bound. Only the intervals are kept, because their keys may be too many for
      * the heap.
      */
-    private final TreeMap<byte[], byte[]> deleted = new TreeMap<>(Arrays::compareUnsigned);
+    private final TreeMap<byte[], byte[]> deletedIntervals = new TreeMap<>(Arrays::compareUnsigned);
 
     // How deleting the stored keys in these intervals changes each quota's usage, by the quota's
     // position in the table. The numbers are 0 or negative.
-    private final long[] bytesByDeletions;
-    private final long[] keysByDeletions;
+    private final long[] deletionByteDeltas;
+    private final long[] deletionKeyDeltas;
 
     PlannedChanges(QuotaTable table, LiveKeys state) {
-        this.bytesByDeletions = new long[table.all().size()];
-        this.keysByDeletions = new long[bytesByDeletions.length];
+        this.deletionByteDeltas = new long[table.all().size()];
+        this.deletionKeyDeltas = new long[deletionByteDeltas.length];
         this.table = table;
         this.state = state;
     }
 
     /** Plans a put. */
     public void put(byte[] key, int valueLength) {
-        if (table.covering(key) != QuotaTable.NONE) {
-            sizes.put(key, (long) key.length + valueLength);
+        if (table.longestPrefixOf(key) != QuotaTable.NONE) {
+            putSizes.put(key, (long) key.length + valueLength);
         }
     }
 
@@ -56,7 +56,12 @@ public final class PlannedChanges {
                 end,
                 (found, size) -> {
                     if (!isDeleted(found)) {
-                        addChange(found, size, LiveKeys.ABSENT, bytesByDeletions, keysByDeletions);
+                        addChange(
+                                found,
+                                size,
+                                LiveKeys.ABSENT,
+                                deletionByteDeltas,
+                                deletionKeyDeltas);
                     }
                 });
         // Forget the earlier puts of this transaction that the deletion covers.
@@ -65,26 +70,28 @@ public final class PlannedChanges {
         addDeleted(key, end == null ? Arrays.copyOf(key, key.length + 1) : end);
     }
 
-    /** Adds an interval to {@link #deleted}, merged with the intervals that it overlaps. */
+    /**
+     * Adds an interval to {@link #deletedIntervals}, merged with the intervals that it overlaps.
+     */
     private void addDeleted(byte[] key, byte[] end) {
         if (!isBefore(key, end)) {
             return;
         }
-        byte[] start = isDeleted(key) ? deleted.floorEntry(key).getKey() : key;
+        byte[] start = isDeleted(key) ? deletedIntervals.floorEntry(key).getKey() : key;
         byte[] mergedEnd = end;
-        for (Map.Entry<byte[], byte[]> next = deleted.ceilingEntry(start);
+        for (Map.Entry<byte[], byte[]> next = deletedIntervals.ceilingEntry(start);
                 next != null && isBefore(next.getKey(), mergedEnd);
-                next = deleted.ceilingEntry(start)) {
+                next = deletedIntervals.ceilingEntry(start)) {
             if (mergedEnd.length > 0 && isBefore(mergedEnd, next.getValue())) {
                 mergedEnd = next.getValue();
             }
-            deleted.remove(next.getKey());
+            deletedIntervals.remove(next.getKey());
         }
-        deleted.put(start, mergedEnd);
+        deletedIntervals.put(start, mergedEnd);
     }
 
     private boolean isDeleted(byte[] key) {
-        Map.Entry<byte[], byte[]> interval = deleted.floorEntry(key);
+        Map.Entry<byte[], byte[]> interval = deletedIntervals.floorEntry(key);
         return interval != null && isBefore(key, interval.getValue());
     }
 
@@ -93,27 +100,29 @@ public final class PlannedChanges {
     }
 
     /**
-     * Adds the change of one key to {@code bytesMore} and {@code keysMore}, at the position of each
-     * quota that covers it. A negative size means that the key does not exist.
+     * Adds the change of one key to {@code byteDeltas} and {@code keyDeltas}, at the position of
+     * each quota that covers it. A negative size means that the key does not exist.
      */
-    private void addChange(byte[] key, long before, long after, long[] bytesMore, long[] keysMore) {
+    private void addChange(
+            byte[] key, long oldSize, long newSize, long[] byteDeltas, long[] keyDeltas) {
+        // The keys that define the quotas do not count against them.
         if (NamespaceQuotas.isQuotaKey(key)) {
             return;
         }
-        for (int i = table.covering(key); i != QuotaTable.NONE; i = table.parent(i)) {
-            bytesMore[i] += Math.max(0, after) - Math.max(0, before);
-            keysMore[i] += (after < 0 ? 0 : 1) - (before < 0 ? 0 : 1);
+        for (int i = table.longestPrefixOf(key); i != QuotaTable.NONE; i = table.parent(i)) {
+            byteDeltas[i] += Math.max(0, newSize) - Math.max(0, oldSize);
+            keyDeltas[i] += (newSize < 0 ? 0 : 1) - (oldSize < 0 ? 0 : 1);
         }
     }
 
     private SortedMap<byte[], Long> putsIn(byte[] key, byte @Nullable [] end) {
         if (end == null) {
-            return sizes.subMap(key, true, key, true);
+            return putSizes.subMap(key, true, key, true);
         } else if (end.length == 0) {
-            return sizes.tailMap(key);
+            return putSizes.tailMap(key);
         }
         // An interval that ends before it starts is empty, but subMap would reject it.
-        return sizes.subMap(key, Arrays.compareUnsigned(key, end) < 0 ? end : key);
+        return putSizes.subMap(key, Arrays.compareUnsigned(key, end) < 0 ? end : key);
     }
 
     /**
@@ -121,16 +130,16 @@ public final class PlannedChanges {
      * there is none.
      */
     public @Nullable QuotaExcess excess() {
-        long[] bytesMore = bytesByDeletions.clone();
-        long[] keysMore = keysByDeletions.clone();
-        sizes.forEach((key, after) -> {
+        long[] byteDeltas = deletionByteDeltas.clone();
+        long[] keyDeltas = deletionKeyDeltas.clone();
+        putSizes.forEach((key, after) -> {
             long before = isDeleted(key) ? LiveKeys.ABSENT : state.sizeOf(key);
-            addChange(key, before, after, bytesMore, keysMore);
+            addChange(key, before, after, byteDeltas, keyDeltas);
         });
-        for (int i = 0; i < bytesMore.length; i++) {
+        for (int i = 0; i < byteDeltas.length; i++) {
             NamespaceUsage usage = table.at(i).usage();
-            if (usage.exceededBy(bytesMore[i], keysMore[i])) {
-                return new QuotaExcess(usage, bytesMore[i], keysMore[i]);
+            if (usage.exceededBy(byteDeltas[i], keyDeltas[i])) {
+                return new QuotaExcess(usage, byteDeltas[i], keyDeltas[i]);
             }
         }
         return null;

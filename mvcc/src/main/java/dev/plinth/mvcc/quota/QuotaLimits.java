@@ -27,7 +27,7 @@ public record QuotaLimits(long bytesMax, long keysMax) {
         long keys = NONE;
         for (String word : new String(value, StandardCharsets.US_ASCII).strip().split("\\s+", -1)) {
             int equals = word.indexOf('=');
-            long number = equals < 0 ? NONE : number(word.substring(equals + 1));
+            long number = equals < 0 ? NONE : parseNumber(word.substring(equals + 1));
             String name = equals < 0 ? "" : word.substring(0, equals);
             if (number == NONE) {
                 return null;
@@ -45,7 +45,7 @@ public record QuotaLimits(long bytesMax, long keysMax) {
     /**
      * Parses a number with an optional suffix. Returns {@link #NONE} if it is invalid or too large.
      */
-    private static long number(String text) {
+    private static long parseNumber(String text) {
         int digits = text.length();
         int shift = 0;
         if (text.endsWith("i")) {

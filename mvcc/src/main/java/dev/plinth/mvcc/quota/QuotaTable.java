@@ -27,7 +27,7 @@ final class QuotaTable {
                         .sum();
         parents = new int[quotas.length];
         for (int i = 0; i < quotas.length; i++) {
-            parents[i] = covering(i - 1, quotas[i].prefix());
+            parents[i] = longestPrefixFrom(i - 1, quotas[i].prefix());
         }
     }
 
@@ -48,7 +48,7 @@ final class QuotaTable {
     }
 
     /** Position of the longest prefix that a key starts with; {@link #NONE} if there is none. */
-    int covering(byte[] key) {
+    int longestPrefixOf(byte[] key) {
         int low = 0;
         int high = quotas.length;
         while (low < high) {
@@ -59,7 +59,7 @@ final class QuotaTable {
                 high = middle;
             }
         }
-        return covering(low - 1, key);
+        return longestPrefixFrom(low - 1, key);
     }
 
     /**
@@ -70,12 +70,13 @@ final class QuotaTable {
     }
 
     /**
-     * Finds the longest prefix of the key, given {@code last}, the greatest table entry that is not
-     * greater than the key. The result is always {@code last} or one of its parents, because all
-     * strings between a prefix of the key and the key itself start with that prefix.
+     * Finds the longest prefix of the key, given {@code floor}, the position of the greatest table
+     * entry that is not greater than the key. The result is always that entry or one of its
+     * ancestors, because all strings between a prefix of the key and the key itself start with that
+     * prefix.
      */
-    private int covering(int last, byte[] key) {
-        int i = last;
+    private int longestPrefixFrom(int floor, byte[] key) {
+        int i = floor;
         while (i >= 0 && !startsWith(key, quotas[i].prefix())) {
             i = parents[i];
         }

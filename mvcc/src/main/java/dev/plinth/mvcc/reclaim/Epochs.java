@@ -114,7 +114,7 @@ public final class Epochs {
         return minimum;
     }
 
-    public boolean isPinned() {
+    public boolean hasPins() {
         for (Table table = first; table != null; table = table.next) {
             for (int i = 0; i < SLOTS; i++) {
                 if (table.slots.get(i * SPACING) != FREE) {
@@ -130,18 +130,18 @@ public final class Epochs {
      * whether someone is waiting; the waiting thread announces itself and then checks the slots. So
      * a wake-up is never missed.
      *
-     * @param limit how long to wait for the next reader to finish
+     * @param timeout how long to wait for the next reader to finish
      * @return false if no reader finished within that time
      */
-    public boolean awaitUnpinned(long limit, TimeUnit unit) {
+    public boolean awaitUnpinned(long timeout, TimeUnit unit) {
         Semaphore wakeUp = new Semaphore(0);
         unpinSignal = wakeUp;
         boolean isInterrupted = false;
         try {
-            while (isPinned()) {
+            while (hasPins()) {
                 try {
-                    if (!wakeUp.tryAcquire(limit, unit)) {
-                        return !isPinned();
+                    if (!wakeUp.tryAcquire(timeout, unit)) {
+                        return !hasPins();
                     }
                 } catch (InterruptedException e) {
                     isInterrupted = true;

@@ -6,10 +6,10 @@ import java.util.Arrays;
  * Groups the keys below a prefix like files in folders, with {@code /} between the levels.
  * Immutable.
  *
- * <p>A key counts for its first {@code depth} levels below the prefix. If it has fewer, it counts
- * for its folder. If that folder is the prefix itself, the key is a group of its own. So at depth
- * 2, {@code /a/b/c/d} and {@code /a/b/e} count for {@code /a/b/}, {@code /a/f} for {@code /a/}, and
- * {@code /g} for {@code /g}.
+ * <p>A key's group is its folder, cut off {@code depth} levels below the prefix. A key that lies
+ * directly below the prefix is a group of its own. So with an empty prefix and depth 2, {@code
+ * /a/b/c/d} and {@code /a/b/e} belong to {@code /a/b/}, {@code /a/f} to {@code /a/}, and {@code /g}
+ * to {@code /g}.
  */
 public final class PrefixLevels {
     /** The deepest grouping. */

@@ -13,8 +13,9 @@ import java.util.function.ToLongFunction;
  * memory, to show which prefixes fill a database. Only one thread may use it.
  *
  * <p>If there are more than {@value #GROUPS_MAX} groups, a first pass only finds the large ones,
- * with the algorithm of Misra and Gries, and a second pass counts those. So every figure is exact,
- * and no group with more than 2 / {@value #GROUPS_MAX} of the bytes is missed.
+ * with the heavy-hitters algorithm of Misra and Gries, and a second pass counts those. So every
+ * figure is exact, and every group whose share of all bytes exceeds 2 / {@value #GROUPS_MAX} is
+ * found.
  */
 public final class UsageTally {
     /** How many groups are in memory at a time. */
@@ -51,7 +52,7 @@ public final class UsageTally {
             }
         }
 
-        PrefixUsage named(byte[] prefix) {
+        PrefixUsage toUsage(byte[] prefix) {
             return new PrefixUsage(prefix, keys, liveBytes, oldRevisions, historyBytes);
         }
     }
@@ -61,7 +62,7 @@ public final class UsageTally {
     private Sums total = new Sums();
 
     /** Whether the first pass has dropped groups, so that its sums may be incomplete. */
-    private boolean hasDropped;
+    private boolean hasDroppedGroups;
 
     private boolean isSecondPass;
 
@@ -79,7 +80,7 @@ public final class UsageTally {
             PrefixLevels levels, int limit, long revision, Scan<X> scan) throws X {
         UsageTally tally = new UsageTally(levels);
         scan.into(tally);
-        if (tally.hasDropped) {
+        if (tally.hasDroppedGroups) {
             tally.isSecondPass = true;
             tally.total = new Sums();
             tally.groups.replaceAll((_, _) -> new Sums());
@@ -90,7 +91,7 @@ public final class UsageTally {
 
     /** Whether {@link #add} counts this key. A scan can skip the others. */
     public boolean wants(byte[] key) {
-        // Skip the entry without a key that a restore with --bump-revision stores.
+        // A restore with --bump-revision stores an entry with an empty key. Skip it.
         return key.length > 0 && levels.covers(key);
     }
 
@@ -130,13 +131,13 @@ public final class UsageTally {
         long median = weights[weights.length / 2];
         groups.values().forEach(sums -> sums.weight -= median);
         groups.values().removeIf(sums -> sums.weight <= 0);
-        hasDropped = true;
+        hasDroppedGroups = true;
     }
 
     private Usage result(int limit, long revision) {
         List<PrefixUsage> largest =
                 groups.entrySet().stream()
-                        .map(group -> group.getValue().named(group.getKey().bytes()))
+                        .map(group -> group.getValue().toUsage(group.getKey().bytes()))
                         .sorted(
                                 Comparator.comparingLong(PrefixUsage::bytes)
                                         .reversed()
@@ -144,15 +145,15 @@ public final class UsageTally {
                                                 PrefixUsage::prefix, Arrays::compareUnsigned))
                         .limit(limit)
                         .toList();
-        byte[] none = new byte[0];
+        byte[] emptyPrefix = new byte[0];
         PrefixUsage rest =
                 new PrefixUsage(
-                        none,
+                        emptyPrefix,
                         total.keys - sum(largest, PrefixUsage::keys),
                         total.liveBytes - sum(largest, PrefixUsage::liveBytes),
                         total.oldRevisions - sum(largest, PrefixUsage::oldRevisions),
                         total.historyBytes - sum(largest, PrefixUsage::historyBytes));
-        return new Usage(revision, largest, rest, total.named(none));
+        return new Usage(revision, largest, rest, total.toUsage(emptyPrefix));
     }
 
     private static long sum(List<PrefixUsage> groups, ToLongFunction<PrefixUsage> figure) {

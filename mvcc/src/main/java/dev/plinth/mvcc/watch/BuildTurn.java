@@ -8,8 +8,8 @@ import java.util.concurrent.locks.Lock;
 import java.util.function.IntSupplier;
 
 /**
- * Limits the heap that the {@link WatchHub}s of several stores in one process use together to build
- * watch events from history. Any thread may call it.
+ * Limits the heap for building watch events from history. The {@link WatchHub}s of all stores in a
+ * process share this limit. Any thread may call it.
  *
  * <p>A <em>long revision</em> has so many events that it needs much heap. The hubs build those one
  * at a time, in the order in which they ask: only the hub that has the <em>turn</em> may build one.
@@ -23,7 +23,7 @@ public final class BuildTurn {
      * A hub that does not take its turn within this time may have been closed, so it loses its
      * place.
      */
-    static final long CLAIM_NANOS = 1_000_000_000L;
+    static final long CLAIM_TIMEOUT_NANOS = 1_000_000_000L;
 
     /**
      * How long a round waits for its hub's lock before it may give up. Ordinary commits release the
@@ -32,11 +32,12 @@ public final class BuildTurn {
     private static final long LOCK_WAIT_MILLIS = 10;
 
     private final SequencedSet<Runnable> waiters = new LinkedHashSet<>();
-    private final Semaphore rounds;
+    private final Semaphore roundPermits;
     private boolean isTaken;
 
     /**
-     * Whether a later waiter has found the turn free, and the first waiter has not taken it yet.
+     * Whether the turn is free but the first waiter has not taken it yet. Set when another waiter
+     * notices this, which starts the {@linkplain #CLAIM_TIMEOUT_NANOS timeout}.
      */
     private boolean isUnclaimed;
 
@@ -50,32 +51,32 @@ public final class BuildTurn {
     /**
      * Creates a turn that nobody has.
      *
-     * @param rounds one permit for each hub that may read short revisions, a few MiB at a time. The
-     *     others block until one is free
+     * @param roundPermits one permit for each hub that may read short revisions, a few MiB at a
+     *     time. The others block until one is free
      */
-    public BuildTurn(Semaphore rounds) {
-        this.rounds = rounds;
+    public BuildTurn(Semaphore roundPermits) {
+        this.roundPermits = roundPermits;
     }
 
     /**
      * Waits for a permit, runs the round, and returns its result. Permits come back soon, because
      * no round waits for a client.
      */
-    int inRound(IntSupplier round) {
-        rounds.acquireUninterruptibly();
+    int runRound(IntSupplier round) {
+        roundPermits.acquireUninterruptibly();
         try {
             return round.getAsInt();
         } finally {
-            rounds.release();
+            roundPermits.release();
         }
     }
 
     /**
-     * Takes a hub's lock within a round. A commit can hold that lock for seconds, so this gives up
-     * and returns false if another hub needs the permit. The round must then end and drop what it
-     * has read.
+     * Takes a hub's lock while the caller holds a permit of {@link #runRound}. A commit can hold
+     * that lock for seconds, so this gives up and returns false if another hub waits for a permit.
+     * The round must then end and drop what it has read.
      */
-    boolean lockInRound(Lock lock) {
+    boolean lockUnlessPermitNeeded(Lock lock) {
         if (lock.tryLock()) {
             return true;
         }
@@ -84,7 +85,7 @@ public final class BuildTurn {
                 if (lock.tryLock(LOCK_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
                     return true;
                 }
-            } while (!rounds.hasQueuedThreads());
+            } while (!roundPermits.hasQueuedThreads());
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
@@ -95,8 +96,8 @@ public final class BuildTurn {
      * Takes the turn and returns true, or takes a place in the queue and returns false. In that
      * case, the caller must ask again from time to time.
      *
-     * @param waiter identifies the caller in the queue, and is run to wake the caller when it is
-     *     first and the turn is released
+     * @param waiter identifies the caller in the queue. {@link #release} runs the first waiter, to
+     *     wake its hub
      */
     synchronized boolean tryTake(Runnable waiter, long nowNanos) {
         waiters.add(waiter);
@@ -108,7 +109,7 @@ public final class BuildTurn {
                 isUnclaimed = true;
                 unclaimedSinceNanos = nowNanos;
             }
-            if (nowNanos - unclaimedSinceNanos < CLAIM_NANOS) {
+            if (nowNanos - unclaimedSinceNanos < CLAIM_TIMEOUT_NANOS) {
                 return false;
             }
             // The first waiter loses its place, and the caller takes the turn instead.

@@ -5,8 +5,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads past changes for watchers that have fallen behind. The store implements it; tests of the
- * hub use a fake.
+ * Reads past changes for watchers that have fallen behind. The store implements it; tests of {@link
+ * WatchHub} use a fake.
  */
 public interface History {
 

@@ -35,13 +35,13 @@ final class IntervalTree {
 
         void updateGreatestHigh() {
             byte[] greatest = high;
-            Node l = left;
-            if (l != null && compareHigh(l.greatestHigh, greatest) > 0) {
-                greatest = l.greatestHigh;
+            Node leftChild = left;
+            if (leftChild != null && compareHigh(leftChild.greatestHigh, greatest) > 0) {
+                greatest = leftChild.greatestHigh;
             }
-            Node r = right;
-            if (r != null && compareHigh(r.greatestHigh, greatest) > 0) {
-                greatest = r.greatestHigh;
+            Node rightChild = right;
+            if (rightChild != null && compareHigh(rightChild.greatestHigh, greatest) > 0) {
+                greatest = rightChild.greatestHigh;
             }
             greatestHigh = greatest;
         }
@@ -76,8 +76,8 @@ final class IntervalTree {
     }
 
     /** Calls the visitor with the group of each interval that contains the key. */
-    void visit(byte[] key, Consumer<WatcherGroup> visitor) {
-        visit(root, key, visitor);
+    void forEachContaining(byte[] key, Consumer<WatcherGroup> visitor) {
+        forEachContaining(root, key, visitor);
     }
 
     void forEach(Consumer<WatcherGroup> visitor) {
@@ -97,16 +97,17 @@ final class IntervalTree {
         return contains(root, key);
     }
 
-    private static void visit(@Nullable Node node, byte[] key, Consumer<WatcherGroup> visitor) {
+    private static void forEachContaining(
+            @Nullable Node node, byte[] key, Consumer<WatcherGroup> visitor) {
         if (node == null || endsBefore(node.greatestHigh, key)) {
             return;
         }
-        visit(node.left, key, visitor);
+        forEachContaining(node.left, key, visitor);
         if (Arrays.compareUnsigned(node.low, key) <= 0) {
             if (!endsBefore(node.high, key)) {
                 visitor.accept(node.group);
             }
-            visit(node.right, key, visitor);
+            forEachContaining(node.right, key, visitor);
         }
     }
 

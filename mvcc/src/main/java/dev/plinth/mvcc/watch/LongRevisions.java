@@ -23,8 +23,8 @@ final class LongRevisions {
         final List<Watcher> watchers;
         final long revision;
         final long heapBytes;
-        private boolean hasLackedMemory;
-        private long lackingSinceNanos;
+        private boolean hasMemoryWaitStarted;
+        private long memoryWaitStartNanos;
 
         Wait(List<Watcher> watchers, long revision, long heapBytes) {
             this.watchers = watchers;
@@ -32,13 +32,13 @@ final class LongRevisions {
             this.heapBytes = heapBytes;
         }
 
-        /** Whether the time to wait for memory is over. The first call starts that time. */
-        private boolean hasLackedTooLong(long nowNanos) {
-            if (!hasLackedMemory) {
-                hasLackedMemory = true;
-                lackingSinceNanos = nowNanos;
+        /** The first call starts the timeout. */
+        private boolean hasMemoryWaitTimedOut(long nowNanos) {
+            if (!hasMemoryWaitStarted) {
+                hasMemoryWaitStarted = true;
+                memoryWaitStartNanos = nowNanos;
             }
-            return nowNanos - lackingSinceNanos >= MEMORY_WAIT_NANOS;
+            return nowNanos - memoryWaitStartNanos >= MEMORY_WAIT_NANOS;
         }
     }
 
@@ -48,21 +48,21 @@ final class LongRevisions {
      * @param hasTurn if true, the caller builds the revision and must then call {@link #endTurn}.
      *     If false, the memory has not come in time, and the caller must give up on these watchers
      */
-    record Due(Wait waited, boolean hasTurn) {}
+    record EndedWait(Wait request, boolean hasTurn) {}
 
     private final List<Wait> waits = new ArrayList<>();
-    private final BuildTurn turn;
+    private final BuildTurn buildTurn;
     private final LongPredicate hasMemory;
     private final Runnable wakeUp;
 
-    LongRevisions(BuildTurn turn, LongPredicate hasMemory, Runnable wakeUp) {
-        this.turn = turn;
+    LongRevisions(BuildTurn buildTurn, LongPredicate hasMemory, Runnable wakeUp) {
+        this.buildTurn = buildTurn;
         this.hasMemory = hasMemory;
         this.wakeUp = wakeUp;
     }
 
-    BuildTurn turn() {
-        return turn;
+    BuildTurn buildTurn() {
+        return buildTurn;
     }
 
     boolean isEmpty() {
@@ -76,31 +76,31 @@ final class LongRevisions {
 
     /** Removes cancelled watchers from the waits. Call this with the hub's lock held. */
     void forgetCancelled() {
-        waits.forEach(wait -> wait.watchers.removeIf(each -> each.place == Watcher.Place.DONE));
+        waits.forEach(wait -> wait.watchers.removeIf(each -> each.state == Watcher.State.DONE));
         waits.removeIf(wait -> wait.watchers.isEmpty());
     }
 
     /** Removes and returns the oldest wait that can end now; null if there is none. */
-    @Nullable Due poll(long nowNanos) {
+    @Nullable EndedWait poll(long nowNanos) {
         for (int i = 0; i < waits.size(); i++) {
             Wait wait = waits.get(i);
             if (hasMemory.test(wait.heapBytes)) {
-                return turn.tryTake(wakeUp, nowNanos) ? end(i, /* hasTurn= */ true) : null;
+                return buildTurn.tryTake(wakeUp, nowNanos) ? endWait(i, /* hasTurn= */ true) : null;
             }
-            if (wait.hasLackedTooLong(nowNanos)) {
-                return end(i, /* hasTurn= */ false);
+            if (wait.hasMemoryWaitTimedOut(nowNanos)) {
+                return endWait(i, /* hasTurn= */ false);
             }
         }
         return null;
     }
 
-    private Due end(int index, boolean hasTurn) {
+    private EndedWait endWait(int index, boolean hasTurn) {
         Wait wait = waits.remove(index);
         wait.watchers.forEach(watcher -> watcher.waitsForHeap = false);
-        return new Due(wait, hasTurn);
+        return new EndedWait(wait, hasTurn);
     }
 
     void endTurn() {
-        turn.release();
+        buildTurn.release();
     }
 }

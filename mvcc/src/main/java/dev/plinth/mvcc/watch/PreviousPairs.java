@@ -24,8 +24,8 @@ public interface PreviousPairs {
      */
     default byte @Nullable [] withPrevious(
             byte[] event, byte[] key, long modRevision, int addedBytesMax) {
-        byte[] both = withPrevious(event, key, modRevision);
-        return both.length - event.length <= addedBytesMax ? both : null;
+        byte[] eventWithPrevious = withPrevious(event, key, modRevision);
+        return eventWithPrevious.length - event.length <= addedBytesMax ? eventWithPrevious : null;
     }
 
     /**

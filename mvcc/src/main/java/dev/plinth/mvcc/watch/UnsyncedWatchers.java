@@ -21,14 +21,14 @@ final class UnsyncedWatchers {
     record Owner(Object user, Object connection) {}
 
     /** The owner of all streams that were opened without a user and a connection. */
-    static final Owner ANYBODY = new Owner(new Object(), new Object());
+    static final Owner ANONYMOUS = new Owner(new Object(), new Object());
 
     private final Set<Watcher> all = new LinkedHashSet<>();
 
     /**
      * The queue of each connection, by user and then by connection, in the order of their turns.
      */
-    private final SequencedMap<Object, SequencedMap<Object, Set<Watcher>>> users =
+    private final SequencedMap<Object, SequencedMap<Object, Set<Watcher>>> queuesByUser =
             new LinkedHashMap<>();
 
     private static Owner ownerOf(Watcher watcher) {
@@ -42,7 +42,8 @@ final class UnsyncedWatchers {
     void add(Watcher watcher) {
         Owner owner = ownerOf(watcher);
         all.add(watcher);
-        users.computeIfAbsent(owner.user(), _ -> new LinkedHashMap<>())
+        queuesByUser
+                .computeIfAbsent(owner.user(), _ -> new LinkedHashMap<>())
                 .computeIfAbsent(owner.connection(), _ -> new LinkedHashSet<>())
                 .add(watcher);
     }
@@ -59,7 +60,7 @@ final class UnsyncedWatchers {
             connections.remove(owner.connection());
         }
         if (connections.isEmpty()) {
-            users.remove(owner.user());
+            queuesByUser.remove(owner.user());
         }
     }
 
@@ -75,7 +76,7 @@ final class UnsyncedWatchers {
     }
 
     private SequencedMap<Object, Set<Watcher>> connectionsOf(Owner owner) {
-        return Objects.requireNonNull(users.get(owner.user()));
+        return Objects.requireNonNull(queuesByUser.get(owner.user()));
     }
 
     private Set<Watcher> queueOf(Owner owner) {
@@ -83,23 +84,23 @@ final class UnsyncedWatchers {
     }
 
     /** The first watchers that can take events, whoever owns them. */
-    List<Watcher> first(int countMax) {
+    List<Watcher> readyWatchers(int countMax) {
         return firstReady(all, countMax);
     }
 
     /**
-     * Returns the first watchers that can take events from a single connection: the first one that
-     * has any, searching user by user. That user and that connection then go to the end of their
-     * queues.
+     * Finds the next connection that has watchers which can take events, searching user by user,
+     * and returns up to {@code countMax} of these watchers. That user and that connection then go
+     * to the end of their queues.
      */
-    List<Watcher> ofNextClient(int countMax) {
-        for (SequencedMap<Object, Set<Watcher>> connections : users.values()) {
+    List<Watcher> readyWatchersOfNextConnection(int countMax) {
+        for (SequencedMap<Object, Set<Watcher>> connections : queuesByUser.values()) {
             for (Set<Watcher> connectionQueue : connections.values()) {
                 List<Watcher> found = firstReady(connectionQueue, countMax);
                 if (!found.isEmpty()) {
                     Owner owner = ownerOf(found.getFirst());
                     connections.putLast(owner.connection(), connectionQueue);
-                    users.putLast(owner.user(), connections);
+                    queuesByUser.putLast(owner.user(), connections);
                     return found;
                 }
             }

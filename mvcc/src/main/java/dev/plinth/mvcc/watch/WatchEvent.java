@@ -10,16 +10,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A change as watchers see it. It is encoded once as {@code mvccpb.Event} and shared between
- * watchers. Immutable, except for the previous pair, which is looked up when a watcher first needs
- * it.
+ * watchers. Immutable, except for the <i>previous pair</i> (etcd's {@code prev_kv}), which is
+ * looked up when a watcher first needs it.
  */
 public final class WatchEvent {
     /**
-     * An event holds {@link #withPrevious} strongly only if the previous pair is at most this many
-     * times as large as {@link #encoded}, and otherwise holds it weakly. Streams that wait for
-     * their clients hold events, but only {@code encoded} counts toward their memory limit.
+     * If the previous pair is more than this many times as large as {@link #encoded}, then {@link
+     * #withPrevious} is only a weak reference. A stream that waits for its client holds events, and
+     * only {@code encoded} counts toward its memory limit. So large previous pairs would take heap
+     * that no limit covers.
      */
-    private static final int KEPT_RATIO_MAX = 2;
+    private static final int STRONG_CACHE_RATIO_MAX = 2;
 
     /** The heap for this object, the headers of its arrays, and the references to it in lists. */
     private static final int OVERHEAD_BYTES = 96;
@@ -73,7 +74,7 @@ public final class WatchEvent {
         byte[] event = EventEncoder.putWithRoom(changes.length(i));
         changes.copyTo(i, event, event.length - changes.length(i));
         return new WatchEvent(
-                changes.key(i), /* delete= */ false, changes.create(i), modRevision, event);
+                changes.key(i), /* delete= */ false, changes.createRevision(i), modRevision, event);
     }
 
     /** Creates the event for a deletion. */
@@ -126,26 +127,26 @@ public final class WatchEvent {
      * addedBytesMax}.
      */
     byte @Nullable [] encodedWithPrevious(PreviousPairs pairs, int addedBytesMax) {
-        byte[] known = knownWithPrevious();
+        byte[] known = cachedWithPrevious();
         if (known != null) {
             return known.length - encoded.length <= addedBytesMax ? known : null;
         }
         byte[] found = pairs.withPrevious(encoded, key, modRevision, addedBytesMax);
         if (found != null) {
-            boolean isKept =
-                    found.length - encoded.length <= KEPT_RATIO_MAX * (long) encoded.length;
-            withPrevious = isKept ? found : new WeakReference<>(found);
+            boolean isHeldStrongly =
+                    found.length - encoded.length <= STRONG_CACHE_RATIO_MAX * (long) encoded.length;
+            withPrevious = isHeldStrongly ? found : new WeakReference<>(found);
         }
         return found;
     }
 
     /** The length of {@link #encodedWithPrevious}, without a copy of the pair. */
     public int sizeWithPrevious(PreviousPairs pairs) {
-        byte[] known = knownWithPrevious();
+        byte[] known = cachedWithPrevious();
         return known != null ? known.length : pairs.sizeWithPrevious(encoded, key, modRevision);
     }
 
-    private byte @Nullable [] knownWithPrevious() {
+    private byte @Nullable [] cachedWithPrevious() {
         if (createRevision == modRevision) {
             return encoded; // the key is new, so it has no previous pair
         }
@@ -154,8 +155,8 @@ public final class WatchEvent {
     }
 
     /**
-     * Keeps programs working that were compiled when {@code encodedWithPrevious} took a store. The
-     * build removes {@code old$} from this method's name; see {@code OldMethods}.
+     * Keeps binary compatibility with the version of {@code encodedWithPrevious} that took a store.
+     * The build removes {@code old$} from this method's name; see {@code OldMethods}.
      */
     byte[] old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);

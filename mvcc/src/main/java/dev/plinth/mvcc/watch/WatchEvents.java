@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WatchEvents {
     /**
-     * The largest batch that {@link #joined} copies: twice what the hub reads from the history at a
-     * time. A larger one comes from a single huge revision.
+     * The largest batch that {@link #joined} copies: twice what {@link WatchHub} reads from the
+     * history at a time. A larger batch comes from a single huge revision.
      */
     private static final int JOINED_BYTES_MAX = 2 << 20;
 

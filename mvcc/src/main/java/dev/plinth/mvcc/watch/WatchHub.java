@@ -21,16 +21,16 @@ import org.jspecify.annotations.Nullable;
  * <p>The thread that calls {@code doWork} is the <em>syncer</em>. It works in <em>rounds</em>, each
  * of which reads a limited part of the history for some of the watchers that are behind. A revision
  * whose events take too much heap for a round is <em>long</em>, and is served separately ({@link
- * LongRevisions}). All others are <em>short</em>.
+ * LongRevisions}). All others are <em>short</em>. Watchers of the same key or key interval form a
+ * <em>group</em>.
  *
  * <p><b>Why events are never lost or duplicated.</b> Everything here happens under one lock. A
  * commit first becomes visible in the store. Then {@link #committed} announces it and advances
  * {@link #revision}. A watcher only counts as in sync if its position is above that revision, so it
- * gets the next announcement. {@link #doWork} reads history without the lock, from a state that is
- * at least as new as {@code revision} but may be newer. If a watcher has then already received a
- * commit that is not announced yet, its position is above that commit, and the announcement skips
- * it. After reading, {@link #doWork} takes the lock again and compares positions with the current
- * {@code revision}.
+ * gets the next announcement. {@link #doWork} reads history without the lock, so it may read a
+ * commit that is not announced yet. A watcher that gets this commit from the history moves its
+ * position past it, and the announcement then skips that watcher. After reading, {@link #doWork}
+ * takes the lock again and compares positions with the current {@code revision}.
  *
  * <p><b>Why a compaction only cancels watchers that have missed something.</b> A watcher in sync
  * has received everything up to {@code revision}, however old its last event is. If it falls
@@ -50,11 +50,11 @@ public final class WatchHub {
     private static final int SCANNED_PER_ROUND = 10_000;
 
     /**
-     * Limits the <em>repeats</em> in one commit or round. An event is a repeat for each group of
-     * watchers, besides the first, that gets it. Without a limit, one large delete below many
-     * different ranges would fill the heap.
+     * Limits the extra deliveries in one commit or round: an event that goes to n groups of
+     * watchers counts as n - 1. Without a limit, one large delete that many different ranges cover
+     * would fill the heap.
      */
-    static final int REPEATS_MAX = 1 << 20;
+    static final int EXTRA_DELIVERIES_MAX = 1 << 20;
 
     /** A commit for more watchers than this is a fan-out: see {@link WatchEvents#isBulk}. */
     static final int FEW_WATCHERS_MAX = 16;
@@ -75,9 +75,9 @@ public final class WatchHub {
     private final List<WatchStream> streamsToFlush = new ArrayList<>();
 
     /** The groups that watch the key of one change. */
-    private final List<WatcherGroup> found = new ArrayList<>();
+    private final List<WatcherGroup> matchingGroups = new ArrayList<>();
 
-    private final Consumer<WatcherGroup> addToFound = found::add;
+    private final Consumer<WatcherGroup> addMatchingGroup = matchingGroups::add;
 
     /** The newest revision that has been announced to the hub. */
     private long revision;
@@ -85,7 +85,8 @@ public final class WatchHub {
     /** Whether the next round serves only one client; see {@link #chooseRound}. */
     private boolean isClientRoundNext;
 
-    // Copies for metrics, whose thread must not wait for a long commit. Written with the lock held.
+    // Copies of the counts, so that the metrics thread need not wait for the lock during a long
+    // commit. Written with the lock held.
     private volatile int watcherCount;
     private volatile int slowWatcherCount;
 
@@ -108,7 +109,7 @@ public final class WatchHub {
 
     /** Opens a stream for one client. Never waits for a commit. */
     public WatchStream open(WatchSink sink) {
-        return new WatchStream(this, sink, UnsyncedWatchers.ANYBODY);
+        return new WatchStream(this, sink, UnsyncedWatchers.ANONYMOUS);
     }
 
     /**
@@ -131,24 +132,25 @@ public final class WatchHub {
     /**
      * Limits the heap for the events of one revision, which must reach a watcher together.
      *
-     * @param atOnceBytes if the events of a commit take more heap than this, the watchers get them
-     *     later, from the history
-     * @param mostBytes supplies the hard limit, whenever {@link #doWork} needs it. If a watcher's
-     *     events in one revision exceed both limits, it is told that the revision is compacted
+     * @param immediateBytesMax if the events of a commit take more heap than this, the watchers get
+     *     them later, from the history
+     * @param hardBytesMax supplies the hard limit, whenever {@link #doWork} needs it. If a
+     *     watcher's events in one revision exceed both limits, it is told that the revision is
+     *     compacted
      */
-    public void limitEvents(long atOnceBytes, LongSupplier mostBytes) {
-        commitBytesMax = atOnceBytes;
-        revisionBytesMax = () -> Math.max(atOnceBytes, mostBytes.getAsLong());
+    public void limitEvents(long immediateBytesMax, LongSupplier hardBytesMax) {
+        commitBytesMax = immediateBytesMax;
+        revisionBytesMax = () -> Math.max(immediateBytesMax, hardBytesMax.getAsLong());
     }
 
     /**
      * Makes this hub take turns with other stores at building long revisions, which are those above
-     * the {@code atOnceBytes} of {@link #limitEvents}. Call this before the first {@link #doWork}.
-     * Then call {@code doWork} regularly while there are slow watchers.
+     * the {@code immediateBytesMax} of {@link #limitEvents}. Call this before the first {@link
+     * #doWork}. Then call {@code doWork} regularly while there are slow watchers.
      *
      * @param turn the one object that all stores of the process share
-     * @param hasMemory whether the store may take so many bytes now. If it may not for 30 s, the
-     *     watcher is told that the revision is compacted
+     * @param hasMemory tests whether the store may take the given number of bytes now. If the test
+     *     fails for 30 s, the watcher is told that the revision is compacted
      */
     public void shareHeap(BuildTurn turn, LongPredicate hasMemory) {
         longRevisions = new LongRevisions(turn, hasMemory, this::wakeUp);
@@ -180,37 +182,37 @@ public final class WatchHub {
 
     void add(Watcher watcher) {
         if (watcher.startRevision <= 0 || watcher.startRevision > revision) {
-            watcher.next = Math.max(revision + 1, watcher.startRevision);
-            place(watcher, Watcher.Place.SYNCED);
+            watcher.nextRevision = Math.max(revision + 1, watcher.startRevision);
+            enterState(watcher, Watcher.State.SYNCED);
         } else {
-            watcher.next = watcher.startRevision;
-            place(watcher, Watcher.Place.BEHIND);
+            watcher.nextRevision = watcher.startRevision;
+            enterState(watcher, Watcher.State.BEHIND);
             wakeUp();
         }
     }
 
     void remove(Watcher watcher) {
-        removeFromPlace(watcher);
-        place(watcher, Watcher.Place.DONE);
+        leaveState(watcher);
+        enterState(watcher, Watcher.State.DONE);
     }
 
-    /** Takes a watcher out of {@link #synced} or {@link #behind}. Call {@link #place} next. */
-    private void removeFromPlace(Watcher watcher) {
-        switch (watcher.place) {
+    /** Takes a watcher out of {@link #synced} or {@link #behind}. Call {@link #enterState} next. */
+    private void leaveState(Watcher watcher) {
+        switch (watcher.state) {
             case SYNCED -> synced.remove(watcher);
             case BEHIND -> behind.remove(watcher);
             case DONE -> {}
         }
     }
 
-    private void place(Watcher watcher, Watcher.Place place) {
-        watcher.place = place;
-        switch (place) {
+    private void enterState(Watcher watcher, Watcher.State state) {
+        watcher.state = state;
+        switch (state) {
             case SYNCED -> {
                 Check.that(
-                        watcher.next > revision,
+                        watcher.nextRevision > revision,
                         "a watcher at revision %d is not in sync with revision %d",
-                        watcher.next,
+                        watcher.nextRevision,
                         revision);
                 synced.add(watcher);
             }
@@ -238,16 +240,17 @@ public final class WatchHub {
             if (synced.isEmpty()) {
                 return;
             }
-            int repeats = 0;
+            int extraDeliveries = 0;
             commitBytes = 0;
             for (int i = 0; i < changes.count(); i++) {
-                repeats += collectEvent(newRevision, changes, i);
+                extraDeliveries += collectEvent(newRevision, changes, i);
                 // If the commit is too large to send now, drop the collected events. The watchers
                 // then read them from the history.
-                if (repeats > REPEATS_MAX || commitBytes > commitBytesMax) {
+                if (extraDeliveries > EXTRA_DELIVERIES_MAX || commitBytes > commitBytesMax) {
                     groupsWithEvents.forEach(WatcherGroup::endDelivery);
                     groupsWithEvents.clear();
-                    if (repeats > REPEATS_MAX || !tryMakeAffectedFallBehind(changes)) {
+                    if (extraDeliveries > EXTRA_DELIVERIES_MAX
+                            || !tryMakeAffectedFallBehind(changes)) {
                         makeAllFallBehind(newRevision);
                     }
                     wakeUp();
@@ -255,14 +258,15 @@ public final class WatchHub {
                 }
             }
             boolean fellBehind = false;
-            int watchers = 0;
+            int affectedWatcherCount = 0;
             for (int i = 0; i < groupsWithEvents.size(); i++) {
-                watchers += groupsWithEvents.get(i).count();
+                affectedWatcherCount += groupsWithEvents.get(i).count();
             }
             for (int i = 0; i < groupsWithEvents.size(); i++) {
                 fellBehind |=
                         serveGroup(
-                                groupsWithEvents.get(i), /* isBulk= */ watchers > FEW_WATCHERS_MAX);
+                                groupsWithEvents.get(i),
+                                /* isBulk= */ affectedWatcherCount > FEW_WATCHERS_MAX);
             }
             groupsWithEvents.clear();
             flushStreams();
@@ -288,28 +292,29 @@ public final class WatchHub {
     }
 
     /**
-     * Makes only those watchers fall behind that want one of the changes, so that a compaction
-     * cannot cancel the others. Returns false if it gives up, because it has looked at too many
-     * watchers that do not want the changes.
+     * Marks as behind only the watchers that want one of the changes, so that a compaction cannot
+     * cancel the others. Gives up and returns false after it has looked at too many watchers that
+     * do not want the changes.
      */
     private boolean tryMakeAffectedFallBehind(Changes changes) {
         long skipped = 0;
         for (int i = 0; i < changes.count() && !synced.isEmpty(); i++) {
-            synced.visit(changes.key(i), addToFound);
+            synced.forEachGroupWatching(changes.key(i), addMatchingGroup);
             boolean isDelete = changes.isTombstone(i);
-            for (WatcherGroup group : found) {
+            for (WatcherGroup group : matchingGroups) {
                 for (int w = group.count() - 1; w >= 0; w--) {
                     Watcher watcher = group.get(w);
-                    if (watcher.next > revision || (isDelete ? watcher.noDelete : watcher.noPut)) {
+                    if (watcher.nextRevision > revision
+                            || (isDelete ? watcher.noDelete : watcher.noPut)) {
                         skipped++;
                     } else {
                         fallBehind(watcher, revision);
                     }
                 }
             }
-            found.clear();
+            matchingGroups.clear();
             // Each change may skip one watcher without counting toward the limit.
-            if (skipped > (long) REPEATS_MAX + i) {
+            if (skipped > (long) EXTRA_DELIVERIES_MAX + i) {
                 return false;
             }
         }
@@ -321,20 +326,20 @@ public final class WatchHub {
      * these groups besides the first.
      */
     private int collectEvent(long newRevision, Changes changes, int i) {
-        synced.visit(changes.key(i), addToFound);
-        if (found.isEmpty()) {
+        synced.forEachGroupWatching(changes.key(i), addMatchingGroup);
+        if (matchingGroups.isEmpty()) {
             return 0;
         }
         WatchEvent event = event(newRevision, changes, i);
         commitBytes += event.heapBytes();
-        for (int g = 0; g < found.size(); g++) {
-            if (found.get(g).collect(event)) {
-                groupsWithEvents.add(found.get(g));
+        for (int g = 0; g < matchingGroups.size(); g++) {
+            if (matchingGroups.get(g).collect(event)) {
+                groupsWithEvents.add(matchingGroups.get(g));
             }
         }
-        int repeats = found.size() - 1;
-        found.clear();
-        return repeats;
+        int extraDeliveries = matchingGroups.size() - 1;
+        matchingGroups.clear();
+        return extraDeliveries;
     }
 
     private static WatchEvent event(long revision, Changes changes, int i) {
@@ -352,12 +357,12 @@ public final class WatchHub {
         // Backwards, because a watcher that falls behind leaves the group.
         for (int i = group.count() - 1; i >= 0; i--) {
             Watcher watcher = group.get(i);
-            if (watcher.next > revision) {
+            if (watcher.nextRevision > revision) {
                 continue;
             }
             WatchEvents events = group.eventsFor(watcher, isBulk);
             if (events == null || deliver(watcher, events, revision)) {
-                watcher.next = revision + 1;
+                watcher.nextRevision = revision + 1;
             } else {
                 fellBehind = true;
                 fallBehind(watcher, revision);
@@ -368,14 +373,11 @@ public final class WatchHub {
         return fellBehind;
     }
 
-    /**
-     * Marks a watcher that was in sync as behind. {@code missing} is the first revision that it has
-     * not received.
-     */
-    private void fallBehind(Watcher watcher, long missing) {
-        removeFromPlace(watcher);
-        watcher.next = missing;
-        place(watcher, Watcher.Place.BEHIND);
+    /** Marks a watcher that was in sync as behind. */
+    private void fallBehind(Watcher watcher, long firstMissedRevision) {
+        leaveState(watcher);
+        watcher.nextRevision = firstMissedRevision;
+        enterState(watcher, Watcher.State.BEHIND);
     }
 
     private boolean deliver(Watcher watcher, WatchEvents events, long headerRevision) {
@@ -414,9 +416,9 @@ public final class WatchHub {
      */
     private void makeAllFallBehind(long from) {
         for (Watcher watcher : synced.all()) {
-            long missing = Math.max(watcher.next, from);
-            if (missing <= revision) {
-                fallBehind(watcher, missing);
+            long firstMissedRevision = Math.max(watcher.nextRevision, from);
+            if (firstMissedRevision <= revision) {
+                fallBehind(watcher, firstMissedRevision);
             }
         }
     }
@@ -437,13 +439,14 @@ public final class WatchHub {
 
     private int serveShortRevisions() {
         List<Watcher> round = new ArrayList<>();
-        WatcherIndex wanted = new WatcherIndex();
-        long from = chooseRound(round, wanted);
+        WatcherIndex roundIndex = new WatcherIndex();
+        long from = chooseRound(round, roundIndex);
         if (round.isEmpty()) {
-            roundLock.forgetDrops();
+            roundLock.resetAbortedRounds();
             return 0;
         }
-        return roundLock.inRound(longRevisions.turn(), () -> readAndServe(round, wanted, from));
+        return roundLock.runRound(
+                longRevisions.buildTurn(), () -> readAndServe(round, roundIndex, from));
     }
 
     /**
@@ -451,33 +454,34 @@ public final class WatchHub {
      * of them made progress. A round that does not get the lock returns 1, so that another one
      * follows.
      */
-    private int readAndServe(List<Watcher> round, WatcherIndex chosen, long from) {
-        BuildTurn turn = longRevisions.turn();
-        WatcherIndex wanted = chosen;
-        History.Slice slice = readIntact(from, wanted, commitBytesMax);
+    private int readAndServe(List<Watcher> round, WatcherIndex initialIndex, long from) {
+        BuildTurn turn = longRevisions.buildTurn();
+        WatcherIndex roundIndex = initialIndex;
+        History.Slice slice = readSlice(from, roundIndex, commitBytesMax);
         // A null slice means that the revision "from" is long for these watchers. Retry with fewer
-        // of them. If none can be left out, queue them for it, or else cancel them.
+        // watchers. If none can be left out, queue them in longRevisions. If that fails too, cancel
+        // them.
         while (slice == null) {
-            if (!roundLock.tryLock(turn)) {
+            if (!roundLock.lockOrAbort(turn)) {
                 return 1;
             }
-            boolean isNarrower;
+            boolean hasShrunk;
             try {
-                isNarrower = narrow(round, wanted, from);
-                wanted = indexOf(round);
+                hasShrunk = tryShrinkRound(round, roundIndex, from);
+                roundIndex = indexOf(round);
             } finally {
                 lock.unlock();
             }
-            if (!isNarrower && tryQueueAsLong(round, wanted, from)) {
+            if (!hasShrunk && tryQueueAsLong(round, roundIndex, from)) {
                 return round.size();
             }
-            slice = isNarrower ? readIntact(from, wanted, commitBytesMax) : compactedSlice(from);
+            slice = hasShrunk ? readSlice(from, roundIndex, commitBytesMax) : compactedSlice(from);
         }
-        if (!roundLock.tryLock(turn)) {
+        if (!roundLock.lockOrAbort(turn)) {
             return 1;
         }
         try {
-            return serveRound(round, wanted, slice);
+            return serveRound(round, roundIndex, slice);
         } finally {
             lock.unlock();
         }
@@ -487,10 +491,10 @@ public final class WatchHub {
      * Queues the round's watchers for the long revision {@code from}. Returns false if that
      * revision can never be sent, because it is too large or damaged.
      */
-    private boolean tryQueueAsLong(List<Watcher> round, WatcherIndex wanted, long from) {
+    private boolean tryQueueAsLong(List<Watcher> round, WatcherIndex roundIndex, long from) {
         long bytesMax = revisionBytesMax.getAsLong();
         try {
-            long bytes = history.heapBytesOf(from, wanted::wants, bytesMax);
+            long bytes = history.heapBytesOf(from, roundIndex::mayWant, bytesMax);
             if (bytes <= bytesMax) {
                 longRevisions.add(new LongRevisions.Wait(round, from, bytes));
                 return true;
@@ -502,55 +506,58 @@ public final class WatchHub {
     }
 
     private int serveLongRevision(long nowNanos) {
-        LongRevisions waiting = longRevisions;
-        if (waiting.isEmpty()) {
+        LongRevisions queue = longRevisions;
+        if (queue.isEmpty()) {
             return 0;
         }
         lock.lock();
         try {
-            waiting.forgetCancelled();
+            queue.forgetCancelled();
         } finally {
             lock.unlock();
         }
-        LongRevisions.Due due = waiting.poll(nowNanos);
-        if (due == null) {
+        LongRevisions.EndedWait endedWait = queue.poll(nowNanos);
+        if (endedWait == null) {
             return 0;
         }
-        LongRevisions.Wait wait = due.waited();
-        // Without the turn, the wait for memory has timed out, which cancels the watchers.
-        if (!due.hasTurn()) {
+        LongRevisions.Wait wait = endedWait.request();
+        // A wait that ends without the turn to build has timed out for lack of memory. Cancel its
+        // watchers.
+        if (!endedWait.hasTurn()) {
             return serveRound(wait.watchers, indexOf(wait.watchers), compactedSlice(wait.revision));
         }
         try {
-            WatcherIndex wanted = indexOf(wait.watchers);
-            History.Slice slice = readIntact(wait.revision, wanted, wait.heapBytes);
+            WatcherIndex roundIndex = indexOf(wait.watchers);
+            History.Slice slice = readSlice(wait.revision, roundIndex, wait.heapBytes);
             // The slice is null if a leader's snapshot has made the measured size wrong. A later
             // round measures it again.
-            return slice == null ? 1 : serveRound(wait.watchers, wanted, slice);
+            return slice == null ? 1 : serveRound(wait.watchers, roundIndex, slice);
         } finally {
-            // By now, the streams have dropped the events or are charged for them.
-            waiting.endTurn();
+            // By now, each stream has either dropped the events or counts them toward its own
+            // memory limit.
+            queue.endTurn();
         }
     }
 
     /**
-     * Sends a slice to as many of the round's watchers as {@link #REPEATS_MAX} allows, and removes
-     * the others from {@code round}. Returns how many made progress or began to wait for room.
+     * Sends a slice to as many of the round's watchers as {@link #EXTRA_DELIVERIES_MAX} allows, and
+     * removes the others from {@code round}. Returns how many made progress or began to wait for
+     * room.
      */
-    private int serveRound(List<Watcher> round, WatcherIndex wanted, History.Slice slice) {
-        int watchersMax = 1 + REPEATS_MAX / Math.max(1, slice.events().size());
+    private int serveRound(List<Watcher> round, WatcherIndex roundIndex, History.Slice slice) {
+        int watchersMax = 1 + EXTRA_DELIVERIES_MAX / Math.max(1, slice.events().size());
         lock.lock();
         try {
             if (round.size() > watchersMax) {
                 // The others keep their places in the queue.
                 long upTo = slice.upTo();
-                round.removeIf(watcher -> watcher.next > upTo);
+                round.removeIf(watcher -> watcher.nextRevision > upTo);
                 round.subList(Math.min(watchersMax, round.size()), round.size()).clear();
-                wanted = indexOf(round);
+                roundIndex = indexOf(round);
             }
-            int moved = sendSlice(round, wanted, slice);
+            int progressed = sendSlice(round, roundIndex, slice);
             flushStreams();
-            return moved;
+            return progressed;
         } finally {
             lock.unlock();
         }
@@ -563,12 +570,12 @@ public final class WatchHub {
      * filters as the first. Returns false if it removes none, because all want the same events.
      * Call this with the lock held.
      */
-    private static boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
+    private static boolean tryShrinkRound(List<Watcher> round, WatcherIndex roundIndex, long from) {
         int before = round.size();
-        round.removeIf(watcher -> watcher.next != from);
-        List<WatcherGroup> groups = round.stream().map(wanted::groupOf).distinct().toList();
+        round.removeIf(watcher -> watcher.nextRevision != from);
+        List<WatcherGroup> groups = round.stream().map(roundIndex::groupOf).distinct().toList();
         List<WatcherGroup> kept = groups.subList(0, (groups.size() + 1) / 2);
-        round.removeIf(watcher -> !kept.contains(wanted.groupOf(watcher)));
+        round.removeIf(watcher -> !kept.contains(roundIndex.groupOf(watcher)));
         if (groups.size() == 1) {
             Watcher first = round.getFirst();
             round.removeIf(each -> each.noPut != first.noPut || each.noDelete != first.noDelete);
@@ -600,15 +607,18 @@ public final class WatchHub {
      * Reads a slice of the history. If it meets a damaged page, it tries ever shorter slices. If
      * {@code from} itself is on such a page, that revision counts as compacted: clients know how to
      * recover from that, while Go's client hides the reason of any other cancellation. Watchers at
-     * later positions stay.
+     * later positions are not cancelled.
      *
      * @return null if the events of {@code from} take more than {@code heapBytesMax}
      */
-    private History.@Nullable Slice readIntact(long from, WatcherIndex wanted, long heapBytesMax) {
+    private History.@Nullable Slice readSlice(
+            long from, WatcherIndex roundIndex, long heapBytesMax) {
         // With a limit on the heap, skip the puts or deletes that every watcher filters out, so
         // that they do not count toward it.
         History.Filter filter =
-                heapBytesMax == Long.MAX_VALUE ? (key, _) -> wanted.isWatched(key) : wanted::wants;
+                heapBytesMax == Long.MAX_VALUE
+                        ? (key, _) -> roundIndex.isWatched(key)
+                        : roundIndex::mayWant;
         for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
             try {
                 return history.readWithin(
@@ -621,35 +631,35 @@ public final class WatchHub {
     }
 
     /**
-     * Selects the watchers for a round, and adds them to {@code round} and {@code wanted}. Returns
-     * the revision at which the round begins.
+     * Selects the watchers for a round, and adds them to {@code round} and {@code roundIndex}.
+     * Returns the revision at which the round begins.
      *
-     * <p>Every second round begins at the lowest position, so that watchers at different positions
-     * meet and share the rest of the way. The other rounds serve one client at a time. They begin
-     * at the position of that client's first watcher, and leave out its watchers that are further
-     * behind. So each watcher has its turn, even if watchers with old positions keep arriving, and
-     * however many watchers another client has.
+     * <p>Every second round begins at the lowest position, so that the watchers furthest behind
+     * catch up with the others and then share their reads. The other rounds serve one client at a
+     * time. They begin at the position of that client's first watcher, and leave out its watchers
+     * that are further behind. So each watcher has its turn, even if watchers with old positions
+     * keep arriving, and however many watchers another client has.
      */
-    private long chooseRound(List<Watcher> round, WatcherIndex wanted) {
+    private long chooseRound(List<Watcher> round, WatcherIndex roundIndex) {
         long lowest = Long.MAX_VALUE;
         lock.lock();
         try {
             round.addAll(
                     isClientRoundNext
-                            ? behind.ofNextClient(WATCHERS_PER_ROUND)
-                            : behind.first(WATCHERS_PER_ROUND));
+                            ? behind.readyWatchersOfNextConnection(WATCHERS_PER_ROUND)
+                            : behind.readyWatchers(WATCHERS_PER_ROUND));
             for (Watcher watcher : round) {
-                lowest = Math.min(lowest, watcher.next);
+                lowest = Math.min(lowest, watcher.nextRevision);
             }
             if (round.isEmpty()) {
                 return 0;
             }
-            long from = isClientRoundNext ? round.getFirst().next : lowest;
+            long from = isClientRoundNext ? round.getFirst().nextRevision : lowest;
             isClientRoundNext = !isClientRoundNext;
-            round.removeIf(watcher -> watcher.next < from);
+            round.removeIf(watcher -> watcher.nextRevision < from);
             for (Watcher watcher : round) {
                 watcher.waitsForRoom = false;
-                wanted.add(watcher);
+                roundIndex.add(watcher);
             }
             return from;
         } finally {
@@ -661,31 +671,31 @@ public final class WatchHub {
      * Gives each watcher its part of the slice. Returns how many made progress or began to wait for
      * room.
      */
-    private int sendSlice(List<Watcher> round, WatcherIndex wanted, History.Slice slice) {
+    private int sendSlice(List<Watcher> round, WatcherIndex roundIndex, History.Slice slice) {
         for (WatchEvent event : slice.events()) {
-            wanted.visit(event.key(), group -> group.collect(event));
+            roundIndex.forEachGroupWatching(event.key(), group -> group.collect(event));
         }
-        int moved = 0;
+        int progressed = 0;
         for (Watcher watcher : round) {
-            if (watcher.place != Watcher.Place.BEHIND) {
+            if (watcher.state != Watcher.State.BEHIND) {
                 continue;
             }
-            if (watcher.next < slice.compactRevision()) {
+            if (watcher.nextRevision < slice.compactRevision()) {
                 tellCompacted(watcher, slice.compactRevision());
-            } else if (watcher.next <= slice.upTo()) {
-                serveFromHistory(watcher, wanted, slice);
-            } else if (watcher.next > revision) {
-                removeFromPlace(watcher);
-                place(watcher, Watcher.Place.SYNCED);
+            } else if (watcher.nextRevision <= slice.upTo()) {
+                serveFromHistory(watcher, roundIndex, slice);
+            } else if (watcher.nextRevision > revision) {
+                leaveState(watcher);
+                enterState(watcher, Watcher.State.SYNCED);
             } else {
                 continue; // keeps its place in the queue, because it got nothing
             }
-            moved++;
-            if (watcher.place == Watcher.Place.BEHIND) {
+            progressed++;
+            if (watcher.state == Watcher.State.BEHIND) {
                 behind.moveToEnd(watcher);
             }
         }
-        return moved;
+        return progressed;
     }
 
     private void tellCompacted(Watcher watcher, long compactRevision) {
@@ -700,17 +710,17 @@ public final class WatchHub {
         remove(watcher);
     }
 
-    private void serveFromHistory(Watcher watcher, WatcherIndex wanted, History.Slice slice) {
-        WatchEvents events = wanted.groupOf(watcher).eventsFor(watcher, /* isBulk= */ true);
+    private void serveFromHistory(Watcher watcher, WatcherIndex roundIndex, History.Slice slice) {
+        WatchEvents events = roundIndex.groupOf(watcher).eventsFor(watcher, /* isBulk= */ true);
         if (events != null && !deliver(watcher, events, Math.max(revision, slice.upTo()))) {
-            watcher.next = events.get(0).modRevision();
+            watcher.nextRevision = events.get(0).modRevision();
             watcher.waitsForRoom = true;
             return;
         }
-        watcher.next = slice.upTo() + 1;
-        if (watcher.next > revision) {
-            removeFromPlace(watcher);
-            place(watcher, Watcher.Place.SYNCED);
+        watcher.nextRevision = slice.upTo() + 1;
+        if (watcher.nextRevision > revision) {
+            leaveState(watcher);
+            enterState(watcher, Watcher.State.SYNCED);
         }
     }
 }

@@ -6,8 +6,12 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The watchers of one client stream. Any thread may call these methods. They briefly take the hub's
- * lock and never do I/O.
+ * Creates and cancels the watchers of one client stream, and passes their events and progress
+ * notifications to the stream's {@link WatchSink}. If the sink rejects events, it gets no more
+ * until it calls {@link #resume}.
+ *
+ * <p>Any thread may call the public methods. They briefly take the lock of the {@link WatchHub},
+ * which distributes the store's events, and never do I/O.
  */
 public final class WatchStream implements AutoCloseable {
 
@@ -142,9 +146,9 @@ public final class WatchStream implements AutoCloseable {
      * be ahead if it has just caught up from the history, or if it starts at a future revision.
      */
     private boolean isInSync(Watcher watcher) {
-        return watcher.place == Watcher.Place.SYNCED
+        return watcher.state == Watcher.State.SYNCED
                 && hub.revision() >= watcher.startRevision
-                && hub.revision() >= watcher.next - 1;
+                && hub.revision() >= watcher.nextRevision - 1;
     }
 
     /**
@@ -184,16 +188,16 @@ public final class WatchStream implements AutoCloseable {
         if (isBlocked()) {
             return false;
         }
-        long before = resumeCount;
+        long resumeCountBefore = resumeCount;
         boolean taken = sink.events(watcher.id, events, revision);
-        resumeCountAtRejection = taken ? NOT_BLOCKED : before;
+        resumeCountAtRejection = taken ? NOT_BLOCKED : resumeCountBefore;
         return taken;
     }
 
     boolean deliverCompacted(Watcher watcher, long compactRevision) {
-        long before = resumeCount;
+        long resumeCountBefore = resumeCount;
         boolean taken = sink.compacted(watcher.id, compactRevision);
-        resumeCountAtRejection = taken ? NOT_BLOCKED : before;
+        resumeCountAtRejection = taken ? NOT_BLOCKED : resumeCountBefore;
         return taken;
     }
 

@@ -2,10 +2,14 @@ package dev.plinth.mvcc.watch;
 
 import org.jspecify.annotations.Nullable;
 
-/** A watcher: what it watches, and the next revision that it needs. Guarded by the hub's lock. */
+/**
+ * A watcher: what it watches, and the next revision that it needs. Its events go to the
+ * <em>sink</em> of its stream, which sends them to the client. Guarded by the lock of the {@link
+ * WatchHub}.
+ */
 final class Watcher {
     /** Says how the hub serves a watcher. */
-    enum Place {
+    enum State {
         /**
          * Has received everything up to the current revision, and gets new events with each commit.
          */
@@ -27,26 +31,26 @@ final class Watcher {
     final boolean noPut;
     final boolean noDelete;
 
-    Place place = Place.BEHIND;
+    State state = State.BEHIND;
 
     /**
      * The sink has accepted all events below this revision. While a watcher is in sync, commits
      * that do not affect it leave this unchanged.
      */
-    long next;
+    long nextRevision;
 
     /** The watcher's index in the {@link WatcherGroup} that it was added to last. */
     int indexInGroup;
 
     /**
-     * The sink rejected the event at {@link #next}, so there is no point in reading it again until
-     * there is room.
+     * The sink rejected the event at {@link #nextRevision}, so there is no point in reading it
+     * again until there is room.
      */
     boolean waitsForRoom;
 
     /**
-     * Whether it waits in {@link LongRevisions} for the memory to build its next revision. Only for
-     * the thread that calls {@link WatchHub#doWork}.
+     * Whether the watcher waits in {@link LongRevisions} for memory, because the events of its next
+     * revision are large. Only for the thread that calls {@link WatchHub#doWork}.
      */
     boolean waitsForHeap;
 
@@ -62,10 +66,10 @@ final class Watcher {
 
     /** Whether the watcher wants this event and every later one of its keys. */
     boolean wantsAllFrom(WatchEvent event) {
-        return event.modRevision() >= next && !noDelete && !noPut;
+        return event.modRevision() >= nextRevision && !noDelete && !noPut;
     }
 
     boolean wants(WatchEvent event) {
-        return event.modRevision() >= next && !(event.isDelete() ? noDelete : noPut);
+        return event.modRevision() >= nextRevision && !(event.isDelete() ? noDelete : noPut);
     }
 }

@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds the watchers of one key or interval, so that their events are collected only once. In a
- * <em>delivery</em>, the hub calls {@link #collect} for each event, and then {@link #eventsFor} for
- * each watcher. Guarded by the hub's lock.
+ * <em>delivery</em>, the {@link WatchHub} calls {@link #collect} for each event, and then {@link
+ * #eventsFor} for each watcher. Guarded by the hub's lock.
  */
 final class WatcherGroup {
     private static final Watcher[] NONE = {};
@@ -22,8 +22,11 @@ final class WatcherGroup {
     /** The events of the current delivery. */
     private final List<WatchEvent> events = new ArrayList<>(1);
 
-    /** All of {@link #events}, for the watchers that want all; created for the first of them. */
-    private @Nullable WatchEvents shared;
+    /**
+     * All of {@link #events} as one batch, which the watchers that want every event share. Created
+     * on first use.
+     */
+    private @Nullable WatchEvents sharedBatch;
 
     WatcherGroup(byte[] key) {
         this.key = key;
@@ -38,8 +41,8 @@ final class WatcherGroup {
     }
 
     /**
-     * Removes a watcher. This must be the last group that it was added to, because a watcher
-     * remembers only one index.
+     * Removes a watcher. The watcher must not have been added to another group since, because it
+     * remembers only one {@code indexInGroup}.
      */
     void remove(Watcher watcher) {
         Watcher last = watchers[--count];
@@ -68,20 +71,24 @@ final class WatcherGroup {
     /** Forgets the collected events, so that the next delivery can begin. */
     void endDelivery() {
         events.clear();
-        shared = null;
+        sharedBatch = null;
     }
 
-    /** The part of the collected events that a watcher wants; null if there are none. */
+    /**
+     * The part of the collected events that a watcher wants; null if there are none.
+     *
+     * @param isBulk whether the delivery is large; see {@link WatchEvents#isBulk}
+     */
     @Nullable WatchEvents eventsFor(Watcher watcher, boolean isBulk) {
         int wanted = countWanted(watcher);
         if (wanted == 0) {
             return null;
         }
         if (wanted == events.size()) {
-            WatchEvents all = shared;
+            WatchEvents all = sharedBatch;
             if (all == null) {
                 all = new WatchEvents(events, isBulk);
-                shared = all;
+                sharedBatch = all;
             }
             return all;
         }

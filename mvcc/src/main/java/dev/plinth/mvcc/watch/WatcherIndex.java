@@ -9,7 +9,10 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the groups of watchers that watch a key. Guarded by the hub's lock. */
+/**
+ * Holds watchers in groups, one for each watched key or interval, and finds the groups that watch a
+ * key. Guarded by the lock of {@link WatchHub}.
+ */
 final class WatcherIndex {
     private final Map<ByteKey, WatcherGroup> singleKeys = new HashMap<>();
     private final IntervalTree intervals = new IntervalTree();
@@ -49,14 +52,14 @@ final class WatcherIndex {
     }
 
     /** Calls the visitor with each group that watches the key. */
-    void visit(byte[] key, Consumer<WatcherGroup> visitor) {
+    void forEachGroupWatching(byte[] key, Consumer<WatcherGroup> visitor) {
         if (!singleKeys.isEmpty()) {
             WatcherGroup group = singleKeys.get(new ByteKey(key));
             if (group != null) {
                 visitor.accept(group);
             }
         }
-        intervals.visit(key, visitor);
+        intervals.forEachContaining(key, visitor);
     }
 
     boolean isWatched(byte[] key) {
@@ -65,10 +68,11 @@ final class WatcherIndex {
     }
 
     /**
-     * Whether the key is watched, and any watcher that was ever added, of whatever key, accepts
-     * this kind of change (put or delete).
+     * Whether some watcher may want this change. The check of the key is exact. The check of the
+     * kind (put or delete) is rough: it passes if any watcher that was ever added accepts that
+     * kind, whatever key it watches.
      */
-    boolean wants(byte[] key, boolean isDelete) {
+    boolean mayWant(byte[] key, boolean isDelete) {
         return (isDelete ? wantsDeletes : wantsPuts) && isWatched(key);
     }
 

@@ -15,7 +15,7 @@ class ChangesTest {
 
     /** The first transaction fits into the arrays that are kept. The second one does not. */
     @ParameterizedTest
-    @ValueSource(ints = {3, Changes.KEPT_MAX + 1})
+    @ValueSource(ints = {3, Changes.RETAINED_CAPACITY_MAX + 1})
     void clearingReleasesKeysAndSegments(int count) {
         List<WeakReference<Object>> references = new ArrayList<>();
         for (int i = 0; i < count; i++) {
@@ -39,7 +39,7 @@ class ChangesTest {
     void keysOfALargeDeleteAreReadFromItsTombstones() {
         RevisionBuffer buffer = new RevisionBuffer();
         byte[] none = {};
-        for (int i = 0; i < 3 * Changes.KEPT_MAX; i++) {
+        for (int i = 0; i < 3 * Changes.RETAINED_CAPACITY_MAX; i++) {
             byte[] key = {(byte) (i >> 8), (byte) i};
             int size = KeyValueEncoder.size(key, 0, 0, 0, none, 0);
             byte[] target = buffer.append(2, i, true, size);
@@ -61,6 +61,6 @@ class ChangesTest {
 
         changes.clear();
 
-        assertThat(changes.capacity()).isLessThanOrEqualTo(Changes.KEPT_MAX);
+        assertThat(changes.capacity()).isLessThanOrEqualTo(Changes.RETAINED_CAPACITY_MAX);
     }
 }

@@ -69,7 +69,7 @@ final class IndexLoaderTest {
 
     @Test
     void loadersShareTheirMemoryAndDoWithoutIt() {
-        Semaphore shared = new Semaphore(IndexLoader.OWN_BYTES);
+        Semaphore shared = new Semaphore(IndexLoader.BYTES_WITHOUT_PERMITS);
         try (KeyIndex first = new KeyIndex(new Epochs());
                 KeyIndex second = new KeyIndex(new Epochs());
                 IndexLoader lucky = new IndexLoader(first, 64 << 20, shared);
@@ -89,7 +89,7 @@ final class IndexLoaderTest {
                         398, index.newReader().countNewest(index.root(), new byte[0], new byte[0]));
             }
         }
-        assertEquals(IndexLoader.OWN_BYTES, shared.availablePermits());
+        assertEquals(IndexLoader.BYTES_WITHOUT_PERMITS, shared.availablePermits());
     }
 
     private static List<String> content(KeyIndex index, long atRevision) {
@@ -107,9 +107,9 @@ final class IndexLoaderTest {
                                                     new String(
                                                             reader.currentKey(),
                                                             StandardCharsets.UTF_8),
-                                                    state.mod,
-                                                    state.sub,
-                                                    state.create,
+                                                    state.modRevision,
+                                                    state.subRevision,
+                                                    state.createRevision,
                                                     state.version));
                             return true;
                         });

@@ -42,7 +42,7 @@ class KeyIndexTest {
                 for (int sub = 0; sub < subs; sub++) {
                     byte[] key = pick(keys, random);
                     if (random.nextInt(5) == 0) {
-                        assertThat(index.tombstone(key, main, sub, state))
+                        assertThat(index.addTombstone(key, main, sub, state))
                                 .isEqualTo(model.tombstone(key, main, sub));
                     } else {
                         ModelIndex.Found expected = model.put(key, main, sub);
@@ -55,15 +55,15 @@ class KeyIndexTest {
                     model.compact(at);
                     byte[] next = new byte[0];
                     while (next != null) {
-                        next = index.compact(next, at);
+                        next = index.compactLeaf(next, at);
                         if (next != null && random.nextInt(3) == 0) {
-                            index.published(publish(index, epochs));
+                            index.retireReplacedNodes(publish(index, epochs));
                         }
                     }
                     compacted = at;
                 }
                 int root = index.publish();
-                index.published(epochs.advance());
+                index.retireReplacedNodes(epochs.advance());
                 if (random.nextInt(200) == 0) {
                     pinned.add(new Version(root, epochs.pin(), model.copy(), main, compacted));
                 }
@@ -103,12 +103,13 @@ class KeyIndexTest {
             NewestRevisions newest = new NewestRevisions(at);
             for (ModelIndex.Rev rev : model.all(key)) {
                 NewestRevisions then = new NewestRevisions(rev.main());
-                assertThat(reader.contains(root, key, rev.main(), rev.sub(), then)).isTrue();
-                assertThat(reader.contains(root, key, rev.main(), rev.sub() + 1, then))
+                assertThat(reader.containsRevision(root, key, rev.main(), rev.sub(), then))
+                        .isTrue();
+                assertThat(reader.containsRevision(root, key, rev.main(), rev.sub() + 1, then))
                         .isEqualTo(
                                 model.all(key)
                                         .contains(new ModelIndex.Rev(rev.main(), rev.sub() + 1)));
-                assertThat(reader.keeps(root, key, rev.main(), rev.sub(), newest))
+                assertThat(reader.isKeptByCompaction(root, key, rev.main(), rev.sub(), newest))
                         .isEqualTo(rev.equals(kept));
             }
         }
@@ -150,7 +151,8 @@ class KeyIndexTest {
     }
 
     private static ModelIndex.Found found(KeyState state) {
-        return new ModelIndex.Found(state.mod, state.sub, state.create, state.version);
+        return new ModelIndex.Found(
+                state.modRevision, state.subRevision, state.createRevision, state.version);
     }
 
     /** Some keys are picked often, to give them long histories. */
@@ -198,7 +200,7 @@ class KeyIndexTest {
                         0,
                         state);
                 index.publish();
-                index.published(epochs.advance());
+                index.retireReplacedNodes(epochs.advance());
             }
             assertThat(index.newReader().countNewest(index.root(), new byte[0], new byte[0]))
                     .isEqualTo(count);
@@ -216,15 +218,15 @@ class KeyIndexTest {
                 index.put(("key-" + i).getBytes(UTF_8), ++main, 0, state);
             }
             for (int i = 0; i < 20_000; i++) {
-                index.tombstone(("key-" + i).getBytes(UTF_8), ++main, 0, state);
+                index.addTombstone(("key-" + i).getBytes(UTF_8), ++main, 0, state);
             }
             index.publish();
-            index.published(epochs.advance());
+            index.retireReplacedNodes(epochs.advance());
             byte[] next = new byte[0];
             while (next != null) {
-                next = index.compact(next, main + 1);
+                next = index.compactLeaf(next, main + 1);
                 index.publish();
-                index.published(epochs.advance());
+                index.retireReplacedNodes(epochs.advance());
             }
             assertThat(index.root()).isZero();
             // Memory that was retired last has to wait for the next publications.
@@ -242,7 +244,7 @@ class KeyIndexTest {
             }
             ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
             long before = threads.getCurrentThreadAllocatedBytes();
-            assertThat(index.compact(key, 100_000)).isNull();
+            assertThat(index.compactLeaf(key, 100_000)).isNull();
             long allocated = threads.getCurrentThreadAllocatedBytes() - before;
             // Unpacked, the history would take twice that.
             assertThat(allocated).isLessThan(8 << 20);

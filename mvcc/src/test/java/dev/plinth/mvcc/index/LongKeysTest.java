@@ -42,7 +42,7 @@ class LongKeysTest {
 
     private void publish() {
         index.publish();
-        index.published(epochs.advance());
+        index.retireReplacedNodes(epochs.advance());
     }
 
     /** A slow reader keeps every version of the tree, so the growth is what the puts copied. */
@@ -154,11 +154,11 @@ class LongKeysTest {
 
     private void remove(List<byte[]> keys) {
         for (byte[] key : keys) {
-            assertThat(index.tombstone(key, ++main, 0, state)).isTrue();
+            assertThat(index.addTombstone(key, ++main, 0, state)).isTrue();
         }
         main++;
         for (byte[] next = ALL; next != null; publish()) {
-            next = index.compact(next, main);
+            next = index.compactLeaf(next, main);
         }
     }
 }

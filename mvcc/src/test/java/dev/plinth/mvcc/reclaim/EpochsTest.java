@@ -23,7 +23,7 @@ class EpochsTest {
         assertThat(epochs.minimumPinned()).isEqualTo(first);
         epochs.unpin(young);
         assertThat(epochs.minimumPinned()).isEqualTo(epochs.current());
-        assertThat(epochs.isPinned()).isFalse();
+        assertThat(epochs.hasPins()).isFalse();
     }
 
     @Test

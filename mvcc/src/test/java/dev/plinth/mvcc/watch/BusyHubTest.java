@@ -101,7 +101,7 @@ class BusyHubTest {
             hasRead = false;
             Thread syncer = Thread.ofPlatform().start(() -> hub.doWork(0));
             var _ = isReading.get(20, SECONDS);
-            Thread other = Thread.ofPlatform().start(() -> turn.inRound(() -> 0));
+            Thread other = Thread.ofPlatform().start(() -> turn.runRound(() -> 0));
             hub.lock();
             try {
                 mayRead.complete(true);
@@ -167,7 +167,8 @@ class BusyHubTest {
 
     @Test
     void roundWaitsForTheLockWhileNoOtherHubNeedsThePermit() {
-        assertThat(turn.inRound(() -> turn.lockInRound(new SlowLock()) ? 1 : 0)).isOne();
+        assertThat(turn.runRound(() -> turn.lockUnlessPermitNeeded(new SlowLock()) ? 1 : 0))
+                .isOne();
     }
 
     /** Is free at the third wait. */

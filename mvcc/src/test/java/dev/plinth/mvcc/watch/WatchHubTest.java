@@ -88,7 +88,7 @@ class WatchHubTest {
     @Test
     void largeDeleteBelowManyRangesIsDeliveredInRounds() {
         int ranges = 300;
-        int keys = 2 * WatchHub.REPEATS_MAX / ranges;
+        int keys = 2 * WatchHub.EXTRA_DELIVERIES_MAX / ranges;
         member().apply(s -> {
             try (WriteView txn = s.write()) {
                 for (int i = 0; i < keys; i++) {

@@ -20,11 +20,12 @@ import java.util.Random;
 import java.util.function.BiConsumer;
 
 /**
- * Measures system calls with each method of making them ({@link CallWay}). In each <em>round</em>,
- * every method runs one batch of calls, so that disturbances affect all methods equally. {@code
- * getppid} is the cheapest call that really enters the kernel. {@code pread} and {@code pwrite}
- * copy 4 KiB between memory and the page cache and never wait for the device. FFM stands for {@code
- * java.lang.foreign}.
+ * Compares the cost of system calls through different mechanisms, such as JNA and FFM ({@code
+ * java.lang.foreign}). A <em>way</em> ({@link CallMechanism}) is one operation through one
+ * mechanism. In each <em>round</em>, every way runs one batch of calls, so that disturbances affect
+ * all ways equally. {@code getppid} is the cheapest call that really enters the kernel. {@code
+ * pread} and {@code pwrite} copy 4 KiB between memory and the page cache and never wait for the
+ * device.
  */
 public final class CallBench {
     private static final int CALLS_PER_BATCH = 2000;
@@ -32,28 +33,31 @@ public final class CallBench {
     private static final int BLOCK_BYTES = 4096;
     private static final int BLOCKS = 64;
 
-    // The numbers of the system calls on x86-64, the only processor that the machine code runs on.
+    // The numbers of the system calls on x86-64. They are for the baseline, a loop of machine code
+    // (NativeLoop) that runs only on that processor.
     private static final int SYS_GETPPID = 110;
     private static final int SYS_PREAD64 = 17;
     private static final int SYS_PWRITE64 = 18;
 
-    private static final String NATIVE = "machine code";
+    private static final String MACHINE_CODE = "machine code";
     private static final String GETPPID = "getppid";
     private static final String READ = "pread 4 KiB";
     private static final String WRITE = "pwrite 4 KiB";
 
     /** How a call gets to the kernel, in the words of the report. */
-    private record Route(String label, String remark) {}
+    private record Mechanism(String label, String remark) {}
 
-    private static final Route FOREIGN = new Route("FFM, errno captured", "what Plinth uses");
-    private static final Route JNA =
-            new Route("JNA, direct mapping", "native methods bound by JNA");
-    private static final Route DIRECT = new Route("FileChannel, direct buffer", "");
-    private static final Route HEAP = new Route("FileChannel, heap buffer", "copies once more");
+    private static final Mechanism FOREIGN =
+            new Mechanism("FFM, errno captured", "what Plinth uses");
+    private static final Mechanism JNA =
+            new Mechanism("JNA, direct mapping", "native methods bound by JNA");
+    private static final Mechanism DIRECT_BUFFER = new Mechanism("FileChannel, direct buffer", "");
+    private static final Mechanism HEAP_BUFFER =
+            new Mechanism("FileChannel, heap buffer", "copies once more");
 
-    /** Is told after each round how many rounds are done, out of all. */
+    /** Receives the progress after each round. */
     public interface Listener {
-        void round(int done, int all);
+        void roundFinished(int done, int total);
     }
 
     private final Path file;
@@ -65,8 +69,8 @@ public final class CallBench {
      * Prepares a measurement.
      *
      * @param file a scratch file, which {@link #run} creates and deletes
-     * @param rounds measured batches per method
-     * @param seed for the order of the methods
+     * @param rounds measured batches for each way of calling
+     * @param seed for the order of the ways
      */
     public CallBench(Path file, int rounds, long seed) {
         this.file = file;
@@ -80,15 +84,15 @@ public final class CallBench {
         try (Arena arena = Arena.ofConfined();
                 FileChannel channel =
                         FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
-                NativeFile descriptor = new NativeFile(file, NativeFile.O_RDWR)) {
-            List<CallWay> ways = new ArrayList<>();
+                NativeFile nativeFile = new NativeFile(file, NativeFile.O_RDWR)) {
+            List<CallMechanism> ways = new ArrayList<>();
             NativeLoop loop = NativeLoop.isSupported() ? new NativeLoop(CALLS_PER_BATCH) : null;
             try {
                 if (loop != null) {
-                    addMachineCodeWays(ways, loop, arena, descriptor.descriptor());
+                    addMachineCodeWays(ways, loop, arena, nativeFile.descriptor());
                 }
                 ways.addAll(waysWithoutIo(new ForeignCalls(arena)));
-                ways.addAll(readAndWriteWays(arena, descriptor.descriptor(), channel));
+                ways.addAll(readAndWriteWays(arena, nativeFile.descriptor(), channel));
                 return measure(ways, listener);
             } finally {
                 if (loop != null) {
@@ -105,15 +109,15 @@ public final class CallBench {
         return sink;
     }
 
-    private List<CallCost> measure(List<CallWay> ways, Listener listener) throws IOException {
+    private List<CallCost> measure(List<CallMechanism> ways, Listener listener) throws IOException {
         List<Integer> order = new ArrayList<>();
         double[][] samples = new double[ways.size()][rounds];
         for (int i = 0; i < ways.size(); i++) {
             order.add(i);
         }
         Random random = new Random(seed);
-        int all = WARM_UP_ROUNDS + rounds;
-        for (int round = 0; round < all; round++) {
+        int totalRounds = WARM_UP_ROUNDS + rounds;
+        for (int round = 0; round < totalRounds; round++) {
             Collections.shuffle(order, random);
             for (int way : order) {
                 long nanos = ways.get(way).batch().run(CALLS_PER_BATCH);
@@ -121,12 +125,12 @@ public final class CallBench {
                     samples[way][round - WARM_UP_ROUNDS] = (double) nanos / CALLS_PER_BATCH;
                 }
             }
-            listener.round(round + 1, all);
+            listener.roundFinished(round + 1, totalRounds);
         }
         List<CallCost> costs = new ArrayList<>();
         for (int i = 0; i < ways.size(); i++) {
             Arrays.sort(samples[i]);
-            CallWay way = ways.get(i);
+            CallMechanism way = ways.get(i);
             costs.add(
                     new CallCost(
                             way.operation(),
@@ -140,18 +144,18 @@ public final class CallBench {
     }
 
     private void addMachineCodeWays(
-            List<CallWay> ways, NativeLoop loop, Arena arena, int descriptor) {
+            List<CallMechanism> ways, NativeLoop loop, Arena arena, int descriptor) {
         MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES);
         String remark = "minimum; reads the time-stamp counter twice per call";
         BiConsumer<String, NativeLoop.Call> add =
                 (operation, call) ->
                         ways.add(
-                                new CallWay(
+                                new CallMechanism(
                                         operation,
-                                        NATIVE,
+                                        MACHINE_CODE,
                                         remark,
-                                        count -> loop.runTotal(call, count, file)));
-        add.accept(GETPPID, NativeLoop.Call.plain(SYS_GETPPID));
+                                        count -> loop.measureTotalNanos(call, count, file)));
+        add.accept(GETPPID, NativeLoop.Call.withoutArguments(SYS_GETPPID));
         add.accept(READ, blockCall(SYS_PREAD64, descriptor, block));
         add.accept(WRITE, blockCall(SYS_PWRITE64, descriptor, block));
     }
@@ -161,25 +165,25 @@ public final class CallBench {
         return new NativeLoop.Call(number, descriptor, block.address(), BLOCK_BYTES, 0, 0, 0, 0);
     }
 
-    private List<CallWay> waysWithoutIo(ForeignCalls foreign) {
+    private List<CallMechanism> waysWithoutIo(ForeignCalls foreign) {
         JnaCalls.CLibrary library = JnaCalls.byInterface();
         return List.of(
-                getppid(new Route("FFM", "plain downcall"), foreign::getppid),
-                getppid(FOREIGN, foreign::getppidWithErrno),
-                getppid(
-                        new Route(
+                getppidWay(new Mechanism("FFM", "plain downcall"), foreign::getppid),
+                getppidWay(FOREIGN, foreign::getppidWithErrno),
+                getppidWay(
+                        new Mechanism(
                                 "FFM, critical",
                                 "delays safepoints: never use it for calls that block"),
                         foreign::getppidCritical),
-                getppid(JNA, JnaCalls::getppid),
-                getppid(new Route("JNA, interface", "through a proxy"), library::getppid),
+                getppidWay(JNA, JnaCalls::getppid),
+                getppidWay(new Mechanism("JNA, interface", "through a proxy"), library::getppid),
                 way(
                         "clock",
-                        new Route("System.nanoTime", "does not enter the kernel"),
+                        new Mechanism("System.nanoTime", "does not enter the kernel"),
                         System::nanoTime));
     }
 
-    private List<CallWay> readAndWriteWays(Arena arena, int descriptor, FileChannel channel) {
+    private List<CallMechanism> readAndWriteWays(Arena arena, int descriptor, FileChannel channel) {
         ForeignCalls foreign = new ForeignCalls(arena);
         MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES);
         Pointer pointer = new Pointer(block.address());
@@ -189,21 +193,25 @@ public final class CallBench {
                 // Each call reads or writes at position 0 of the file.
                 way(READ, FOREIGN, () -> foreign.pread(descriptor, block, 0)),
                 way(READ, JNA, () -> JnaCalls.pread(descriptor, pointer, BLOCK_BYTES, 0)),
-                way(READ, DIRECT, () -> channel.read(direct.clear(), 0)),
-                way(READ, HEAP, () -> channel.read(heap.clear(), 0)),
+                way(READ, DIRECT_BUFFER, () -> channel.read(direct.clear(), 0)),
+                way(READ, HEAP_BUFFER, () -> channel.read(heap.clear(), 0)),
                 way(WRITE, FOREIGN, () -> foreign.pwrite(descriptor, block, 0)),
                 way(WRITE, JNA, () -> JnaCalls.pwrite(descriptor, pointer, BLOCK_BYTES, 0)),
-                way(WRITE, DIRECT, () -> channel.write(direct.clear(), 0)),
-                way(WRITE, HEAP, () -> channel.write(heap.clear(), 0)));
+                way(WRITE, DIRECT_BUFFER, () -> channel.write(direct.clear(), 0)),
+                way(WRITE, HEAP_BUFFER, () -> channel.write(heap.clear(), 0)));
     }
 
-    private CallWay getppid(Route route, IntCall call) {
-        return new CallWay(GETPPID, route.label(), route.remark(), count -> timeCalls(count, call));
+    private CallMechanism getppidWay(Mechanism mechanism, IntCall call) {
+        return new CallMechanism(
+                GETPPID, mechanism.label(), mechanism.remark(), count -> timeIntCalls(count, call));
     }
 
-    private CallWay way(String operation, Route route, LongCall call) {
-        return new CallWay(
-                operation, route.label(), route.remark(), count -> timeLongCalls(count, call));
+    private CallMechanism way(String operation, Mechanism mechanism, LongCall call) {
+        return new CallMechanism(
+                operation,
+                mechanism.label(),
+                mechanism.remark(),
+                count -> timeLongCalls(count, call));
     }
 
     private interface IntCall {
@@ -215,7 +223,7 @@ public final class CallBench {
     }
 
     /** Makes {@code count} calls, and returns their total time in nanoseconds. */
-    private long timeCalls(int count, IntCall call) {
+    private long timeIntCalls(int count, IntCall call) {
         long sum = 0;
         long start = System.nanoTime();
         for (int i = 0; i < count; i++) {

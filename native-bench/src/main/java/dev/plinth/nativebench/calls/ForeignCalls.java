@@ -29,10 +29,10 @@ final class ForeignCalls {
     private static final MethodHandle PWRITE = handle("pwrite", READ_OR_WRITE, ERRNO);
 
     /** Receives errno after each call. */
-    private final MemorySegment capture;
+    private final MemorySegment errnoBuffer;
 
     ForeignCalls(Arena arena) {
-        capture = arena.allocate(Linker.Option.captureStateLayout());
+        errnoBuffer = arena.allocate(Linker.Option.captureStateLayout());
     }
 
     private static MethodHandle handle(
@@ -59,7 +59,7 @@ final class ForeignCalls {
 
     int getppidWithErrno() {
         try {
-            return (int) GETPPID_ERRNO.invokeExact(capture);
+            return (int) GETPPID_ERRNO.invokeExact(errnoBuffer);
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         }
@@ -68,7 +68,7 @@ final class ForeignCalls {
     long pread(int descriptor, MemorySegment target, long position) {
         try {
             return (long)
-                    PREAD.invokeExact(capture, descriptor, target, target.byteSize(), position);
+                    PREAD.invokeExact(errnoBuffer, descriptor, target, target.byteSize(), position);
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         }
@@ -77,7 +77,8 @@ final class ForeignCalls {
     long pwrite(int descriptor, MemorySegment source, long position) {
         try {
             return (long)
-                    PWRITE.invokeExact(capture, descriptor, source, source.byteSize(), position);
+                    PWRITE.invokeExact(
+                            errnoBuffer, descriptor, source, source.byteSize(), position);
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         }

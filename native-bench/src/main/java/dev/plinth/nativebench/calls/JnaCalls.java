@@ -5,8 +5,8 @@ import com.sun.jna.Native;
 import com.sun.jna.Pointer;
 
 /**
- * The system calls that {@link CallBench} makes through JNA: with an interface, whose calls go
- * through a proxy, and with direct mapping, where JNA binds native methods. JNA finds the functions
+ * The system calls that {@link CallBench} makes through JNA, in two ways. With interface mapping,
+ * calls go through a proxy. With direct mapping, JNA binds native methods. JNA finds the functions
  * by their names in the C library.
  */
 final class JnaCalls {

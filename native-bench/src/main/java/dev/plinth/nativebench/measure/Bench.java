@@ -22,7 +22,8 @@ import org.HdrHistogram.Histogram;
 
 /**
  * Runs the measurement of {@code plinth disk bench}: how long durable writes take with each write
- * method ({@link WritePath}) under each load ({@link DiskLoad}).
+ * method ({@link WritePath}) under each load ({@link DiskLoad}). A {@link Cell} has the results of
+ * one method under one load.
  *
  * <p>For each load, all write methods take turns in slices of about 40 ms, in a random order that
  * changes each round, until the load's share of the time is over. Disturbances from outside last
@@ -40,7 +41,7 @@ public final class Bench {
      * The loads that the disk's grade depends on (4 KiB, one writer) get this many times as much
      * time as the others, because their high percentiles matter.
      */
-    private static final int BASE_WEIGHT = 3;
+    private static final int GRADED_LOAD_WEIGHT = 3;
 
     /**
      * Alignment of the buffer: a multiple of everything that direct writes are known to require.
@@ -85,42 +86,43 @@ public final class Bench {
     /**
      * Runs the measurement. It removes its files at the end, even after an error.
      *
-     * @param work new directory to create below the directory in the options
-     * @param neighbourWork new directory for the second writer, which disturbs the measured writes;
-     *     may be equal to {@code work}
+     * @param workDirectory new directory to create below the directory in the options
+     * @param secondWriterDirectory new directory for the second writer, which disturbs the measured
+     *     writes; may be equal to {@code workDirectory}
      * @param machine describes the processors and the JVM, for the report
      */
-    public BenchResult run(Path work, Path neighbourWork, String machine) throws IOException {
+    public BenchResult run(Path workDirectory, Path secondWriterDirectory, String machine)
+            throws IOException {
         StorageReport storage = new StorageInspector(system).inspect(options.directory());
         requireSpace(storage.facts().space().availableBytes());
         long wallMillis = clock.wallMillis();
         listener.progress(/* doneShare= */ 0, "preparing files");
-        try (BenchFiles files = new BenchFiles(disk, work, options.fileBytes());
+        try (BenchFiles files = new BenchFiles(disk, workDirectory, options.fileBytes());
                 Arena arena = Arena.ofShared();
                 WriterTeam team = new WriterTeam(clock, Collections.max(options.depths()))) {
             files.create(clock);
-            if (!neighbourWork.equals(work)) {
-                disk.createDirectory(neighbourWork, Disk.OWNER_DIRECTORY);
+            if (!secondWriterDirectory.equals(workDirectory)) {
+                disk.createDirectory(secondWriterDirectory, Disk.OWNER_DIRECTORY);
             }
-            MemorySegment bytes = arena.allocate(DiskLoad.SIZE_MAX, ALIGNMENT);
-            Noise.fill(bytes, options.seed());
+            MemorySegment payload = arena.allocate(DiskLoad.SIZE_MAX, ALIGNMENT);
+            Noise.fill(payload, options.seed());
             Optional<ProcessorTime> before = ProcessorTime.now(system);
-            List<Cell> cells = measureAll(files, neighbourWork, bytes, team);
+            List<Cell> cells = measureAll(files, secondWriterDirectory, payload, team);
             Optional<ProcessorTime> after = ProcessorTime.now(system);
             return new BenchResult(
                     wallMillis,
                     machine,
                     options,
                     storage,
-                    files.directRefusal() == null ? files.directAlignmentBytes() : 0,
+                    files.whyNoDirectWrites() == null ? files.directAlignmentBytes() : 0,
                     files.zeroFillBytesPerSecond(),
-                    share(before, after, ProcessorTime::busyShareSince),
-                    share(before, after, ProcessorTime::stolenShareSince),
+                    cpuShare(before, after, ProcessorTime::busyShareSince),
+                    cpuShare(before, after, ProcessorTime::stolenShareSince),
                     cells,
                     unavailable);
         } finally {
-            if (!neighbourWork.equals(work)) {
-                BenchFiles.remove(disk, neighbourWork);
+            if (!secondWriterDirectory.equals(workDirectory)) {
+                BenchFiles.remove(disk, secondWriterDirectory);
             }
         }
     }
@@ -128,7 +130,7 @@ public final class Bench {
     /**
      * Applies {@code share} to the later and the earlier reading. Returns 0 if either is missing.
      */
-    private static double share(
+    private static double cpuShare(
             Optional<ProcessorTime> before,
             Optional<ProcessorTime> after,
             ToDoubleBiFunction<ProcessorTime, ProcessorTime> share) {
@@ -138,8 +140,8 @@ public final class Bench {
     }
 
     /** Removes the directory of a run, if it still exists. */
-    public static void remove(Disk disk, Path work) throws IOException {
-        BenchFiles.remove(disk, work);
+    public static void removeWorkDirectory(Disk disk, Path workDirectory) throws IOException {
+        BenchFiles.remove(disk, workDirectory);
     }
 
     private void requireSpace(long availableBytes) throws IOException {
@@ -156,28 +158,29 @@ public final class Bench {
     }
 
     private List<Cell> measureAll(
-            BenchFiles files, Path neighbourWork, MemorySegment bytes, WriterTeam team)
+            BenchFiles files, Path secondWriterDirectory, MemorySegment payload, WriterTeam team)
             throws IOException {
-        prepareMethods(files, bytes);
+        prepareMethods(files, payload);
         List<DiskLoad> loads = options.loads();
         int totalWeight = loads.stream().mapToInt(Bench::weight).sum();
         long nanosPerWeight = options.seconds() * 1_000_000_000L / totalWeight;
         startNanos = clock.monotonicNanos();
         List<Cell> cells = new ArrayList<>();
-        try (NativeWriter nativeWriter = nativeWriter(files, bytes)) {
+        try (NativeWriter nativeWriter = nativeWriter(files, payload)) {
             int weightDone = 0;
             for (DiskLoad load : loads) {
-                try (SecondWriter _ =
-                        new SecondWriter(
+                try (InterferingWriter _ =
+                        new InterferingWriter(
                                 disk,
                                 clock,
-                                neighbourWork,
+                                secondWriterDirectory,
                                 options.fileBytes(),
                                 load.interference())) {
-                    LoadRun loadRun = new LoadRun(load, files, bytes, team, nativeWriter);
-                    double from = (double) weightDone / totalWeight;
-                    double to = (double) (weightDone + weight(load)) / totalWeight;
-                    cells.addAll(loadRun.run(nanosPerWeight * weight(load), from, to));
+                    LoadRun loadRun = new LoadRun(load, files, payload, team, nativeWriter);
+                    double startProgress = (double) weightDone / totalWeight;
+                    double endProgress = (double) (weightDone + weight(load)) / totalWeight;
+                    cells.addAll(
+                            loadRun.run(nanosPerWeight * weight(load), startProgress, endProgress));
                 }
                 weightDone += weight(load);
             }
@@ -186,58 +189,58 @@ public final class Bench {
     }
 
     private static int weight(DiskLoad load) {
-        return load.depth() == 1 && load.sizeBytes() == 4096 ? BASE_WEIGHT : 1;
+        return load.depth() == 1 && load.sizeBytes() == 4096 ? GRADED_LOAD_WEIGHT : 1;
     }
 
     /**
      * Creates the cursor of each method, and tries one write with it. Methods that do not work here
      * go into {@link #unavailable}, with the reason.
      */
-    private void prepareMethods(BenchFiles files, MemorySegment bytes) {
-        for (WritePath path : options.paths()) {
-            cursors.put(path, new WriteCursor(path.content(), files.fileBytes()));
-            if (path.isDirect() && files.directRefusal() != null) {
-                unavailable.put(path, "O_DIRECT refused: " + files.directRefusal());
-            } else if (path == WritePath.NATIVE_LOOP) {
+    private void prepareMethods(BenchFiles files, MemorySegment payload) {
+        for (WritePath method : options.writePaths()) {
+            cursors.put(method, new WriteCursor(method.fileKind(), files.fileBytes()));
+            if (method.isDirect() && files.whyNoDirectWrites() != null) {
+                unavailable.put(method, "O_DIRECT refused: " + files.whyNoDirectWrites());
+            } else if (method == WritePath.NATIVE_LOOP) {
                 if (!NativeLoop.isSupported()) {
-                    unavailable.put(path, "only available on x86-64");
+                    unavailable.put(method, "only available on x86-64");
                 }
             } else {
                 try {
                     int length = Math.max(TRIAL_BYTES, files.directAlignmentBytes());
-                    writer(path, files).write(bytes.asSlice(0, length), /* position= */ 0);
-                    files.renew(path.content());
+                    writer(method, files).write(payload.asSlice(0, length), /* position= */ 0);
+                    files.reset(method.fileKind());
                 } catch (IOException e) {
-                    unavailable.put(path, String.valueOf(e.getMessage()));
+                    unavailable.put(method, String.valueOf(e.getMessage()));
                 }
             }
         }
     }
 
-    private WriteCursor cursor(WritePath path) {
-        return Objects.requireNonNull(cursors.get(path));
+    private WriteCursor cursor(WritePath method) {
+        return Objects.requireNonNull(cursors.get(method));
     }
 
-    private PathWriter writer(WritePath path, BenchFiles files) {
-        return new PathWriter(clock, path, files.file(path.content()), cursor(path));
+    private TimedWriter writer(WritePath method, BenchFiles files) {
+        return new TimedWriter(clock, method, files.file(method.fileKind()), cursor(method));
     }
 
     /**
      * A native loop that writes the direct file, or a disabled one if it is not available or not
      * selected.
      */
-    private NativeWriter nativeWriter(BenchFiles files, MemorySegment bytes) {
+    private NativeWriter nativeWriter(BenchFiles files, MemorySegment payload) {
         boolean wanted =
-                options.paths().contains(WritePath.NATIVE_LOOP)
+                options.writePaths().contains(WritePath.NATIVE_LOOP)
                         && !unavailable.containsKey(WritePath.NATIVE_LOOP);
-        return new NativeWriter(wanted ? files.directPath() : null, bytes, files.fileBytes());
+        return new NativeWriter(wanted ? files.directPath() : null, payload, files.fileBytes());
     }
 
     /** Measures all methods under one load. */
     private final class LoadRun {
         private final DiskLoad load;
         private final BenchFiles files;
-        private final MemorySegment bytes;
+        private final MemorySegment payload;
         private final WriterTeam team;
         private final NativeWriter nativeWriter;
         private final Map<WritePath, Cell> cells = new EnumMap<>(WritePath.class);
@@ -245,12 +248,12 @@ public final class Bench {
         LoadRun(
                 DiskLoad load,
                 BenchFiles files,
-                MemorySegment bytes,
+                MemorySegment payload,
                 WriterTeam team,
                 NativeWriter nativeWriter) {
             this.load = load;
             this.files = files;
-            this.bytes = bytes.asSlice(0, load.sizeBytes());
+            this.payload = payload.asSlice(0, load.sizeBytes());
             this.team = team;
             this.nativeWriter = nativeWriter;
         }
@@ -258,16 +261,17 @@ public final class Bench {
         /**
          * Measures until the time is over.
          *
-         * @param from progress of the whole run at the start, from 0 to 1
-         * @param to progress of the whole run at the end
+         * @param startProgress progress of the whole run at the start, from 0 to 1
+         * @param endProgress progress of the whole run at the end
          */
-        List<Cell> run(long budgetNanos, double from, double to) throws IOException {
+        List<Cell> run(long budgetNanos, double startProgress, double endProgress)
+                throws IOException {
             List<WritePath> order = new ArrayList<>();
-            for (WritePath path : options.paths()) {
-                if (isMeasurable(path)) {
-                    order.add(path);
-                    cells.put(path, new Cell(path, load));
-                    renew(path);
+            for (WritePath method : options.writePaths()) {
+                if (isMeasurable(method)) {
+                    order.add(method);
+                    cells.put(method, new Cell(method, load));
+                    resetFile(method);
                 }
             }
             if (order.isEmpty()) {
@@ -279,42 +283,44 @@ public final class Bench {
             // At least one round is measured, however short the time is.
             for (int round = 0; end - begin < budgetNanos || round <= WARM_UP_ROUNDS; round++) {
                 Collections.shuffle(order, random);
-                for (WritePath path : order) {
-                    runSlice(path, /* isMeasured= */ round >= WARM_UP_ROUNDS);
+                for (WritePath method : order) {
+                    runSlice(method, /* isMeasured= */ round >= WARM_UP_ROUNDS);
                     end = clock.monotonicNanos();
                     double share = Math.min(1.0, (double) (end - begin) / budgetNanos);
-                    listener.progress(from + (to - from) * share, load.title());
+                    listener.progress(
+                            startProgress + (endProgress - startProgress) * share, load.title());
                 }
             }
             return List.copyOf(cells.values());
         }
 
-        private boolean isMeasurable(WritePath path) {
-            if (unavailable.containsKey(path)) {
+        private boolean isMeasurable(WritePath method) {
+            if (unavailable.containsKey(method)) {
                 return false;
             }
             int alignment = files.directAlignmentBytes();
-            if (path.isDirect() && alignment > 0 && load.sizeBytes() % alignment != 0) {
+            if (method.isDirect() && alignment > 0 && load.sizeBytes() % alignment != 0) {
                 return false;
             }
-            return path != WritePath.NATIVE_LOOP || load.depth() == 1;
+            return method != WritePath.NATIVE_LOOP || load.depth() == 1;
         }
 
-        private void runSlice(WritePath path, boolean isMeasured) throws IOException {
+        private void runSlice(WritePath method, boolean isMeasured) throws IOException {
             sliceLatency.reset();
-            if (cursor(path).isUsedUp(load.sizeBytes())) {
-                renew(path);
+            if (cursor(method).needsReset(load.sizeBytes())) {
+                resetFile(method);
             }
             long start = clock.monotonicNanos();
-            long took =
-                    path == WritePath.NATIVE_LOOP
+            long elapsedNanos =
+                    method == WritePath.NATIVE_LOOP
                             ? nativeWriter.run(load.sizeBytes(), SLICE_NANOS, clock, sliceLatency)
-                            : writeFromJava(path);
-            if (!path.isDurable()) {
-                files.file(path.content()).fdatasync();
+                            : writeFromJava(method);
+            if (!method.isDurable()) {
+                files.file(method.fileKind()).fdatasync();
             }
             if (isMeasured) {
-                Objects.requireNonNull(cells.get(path)).add(start - startNanos, took, sliceLatency);
+                Objects.requireNonNull(cells.get(method))
+                        .addSlice(start - startNanos, elapsedNanos, sliceLatency);
             }
         }
 
@@ -322,19 +328,19 @@ public final class Bench {
          * Starts again at the beginning of the file, with its blocks in the state that the method
          * needs.
          */
-        private void renew(WritePath path) throws IOException {
-            files.renew(path.content());
-            cursor(path).restart();
+        private void resetFile(WritePath method) throws IOException {
+            files.reset(method.fileKind());
+            cursor(method).restart();
         }
 
         /** Writes for one slice, and returns how many nanoseconds that took. */
-        private long writeFromJava(WritePath path) throws IOException {
-            PathWriter writer = writer(path, files);
+        private long writeFromJava(WritePath method) throws IOException {
+            TimedWriter writer = writer(method, files);
             if (load.depth() > 1) {
-                return team.run(writer, load.depth(), bytes, SLICE_NANOS, sliceLatency);
+                return team.run(writer, load.depth(), payload, SLICE_NANOS, sliceLatency);
             }
             long start = clock.monotonicNanos();
-            return writer.run(bytes, start + SLICE_NANOS, sliceLatency) - start;
+            return writer.writeUntil(payload, start + SLICE_NANOS, sliceLatency) - start;
         }
     }
 }

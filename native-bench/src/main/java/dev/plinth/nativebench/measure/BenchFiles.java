@@ -16,24 +16,24 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The files that {@link Bench} writes to, in a temporary directory. There is one file for each
- * {@link WritePath.Content} (zeroed for direct writes, zeroed for buffered writes, only allocated,
+ * {@link WritePath.FileKind} (zeroed for direct writes, zeroed for buffered writes, only allocated,
  * or growing), so direct and buffered writes never go to the same file. Only the thread of the
  * benchmark uses this class; writers get the open files.
  */
 final class BenchFiles implements AutoCloseable {
-    private static final int PIECE_BYTES = 1 << 20;
+    private static final int FILL_CHUNK_BYTES = 1 << 20;
     private static final int ALIGNMENT = 64 << 10;
 
     private final Disk disk;
     private final Path directory;
     private final long fileBytes;
-    private final Map<WritePath.Content, DiskFile> files = new EnumMap<>(WritePath.Content.class);
-    private @Nullable String directRefusal;
+    private final Map<WritePath.FileKind, DiskFile> files = new EnumMap<>(WritePath.FileKind.class);
+    private @Nullable String whyNoDirectWrites;
     private int directAlignmentBytes;
     private double zeroFillBytesPerSecond;
 
     /** Whether the directory is ours to remove. */
-    private boolean isCreated;
+    private boolean ownsDirectory;
 
     BenchFiles(Disk disk, Path directory, long fileBytes) {
         this.disk = disk;
@@ -44,31 +44,31 @@ final class BenchFiles implements AutoCloseable {
     /** Creates the directory and the files, and measures how fast a file is filled with zeros. */
     void create(Clock clock) throws IOException {
         disk.createDirectory(directory, Disk.OWNER_DIRECTORY);
-        isCreated = true;
-        Path direct = path(WritePath.Content.ZEROED_DIRECT);
+        ownsDirectory = true;
+        Path direct = path(WritePath.FileKind.ZEROED_DIRECT);
         fillWithZeros(disk, direct, fileBytes);
         directAlignmentBytes = disk.status(direct).directAlignment();
         try {
             DiskFile file =
                     disk.open(
                             direct, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.DIRECT);
-            files.put(WritePath.Content.ZEROED_DIRECT, file);
+            files.put(WritePath.FileKind.ZEROED_DIRECT, file);
         } catch (IOException e) {
-            directRefusal = String.valueOf(e.getMessage());
+            whyNoDirectWrites = String.valueOf(e.getMessage());
         }
-        Path buffered = path(WritePath.Content.ZEROED_BUFFERED);
+        Path buffered = path(WritePath.FileKind.ZEROED_BUFFERED);
         long start = clock.monotonicNanos();
         fillWithZeros(disk, buffered, fileBytes);
         zeroFillBytesPerSecond = fileBytes * 1e9 / (clock.monotonicNanos() - start);
-        files.put(WritePath.Content.ZEROED_BUFFERED, open(buffered));
-        files.put(WritePath.Content.GROWING, open(path(WritePath.Content.GROWING)));
-        files.put(WritePath.Content.FALLOCATED, open(path(WritePath.Content.FALLOCATED)));
-        renew(WritePath.Content.FALLOCATED);
+        files.put(WritePath.FileKind.ZEROED_BUFFERED, open(buffered));
+        files.put(WritePath.FileKind.GROWING, open(path(WritePath.FileKind.GROWING)));
+        files.put(WritePath.FileKind.FALLOCATED, open(path(WritePath.FileKind.FALLOCATED)));
+        reset(WritePath.FileKind.FALLOCATED);
         disk.syncDirectory(directory);
     }
 
-    private Path path(WritePath.Content content) {
-        return directory.resolve(content.name().toLowerCase(Locale.ROOT));
+    private Path path(WritePath.FileKind kind) {
+        return directory.resolve(kind.name().toLowerCase(Locale.ROOT));
     }
 
     private DiskFile open(Path path) throws IOException {
@@ -81,9 +81,9 @@ final class BenchFiles implements AutoCloseable {
     static void fillWithZeros(Disk disk, Path path, long bytes) throws IOException {
         try (Arena arena = Arena.ofConfined();
                 DiskFile file = openForFill(disk, path)) {
-            MemorySegment zeros = arena.allocate(PIECE_BYTES, ALIGNMENT);
-            for (long at = 0; at < bytes; at += PIECE_BYTES) {
-                file.pwrite(zeros.asSlice(0, Math.min(PIECE_BYTES, bytes - at)), at);
+            MemorySegment zeros = arena.allocate(FILL_CHUNK_BYTES, ALIGNMENT);
+            for (long at = 0; at < bytes; at += FILL_CHUNK_BYTES) {
+                file.pwrite(zeros.asSlice(0, Math.min(FILL_CHUNK_BYTES, bytes - at)), at);
             }
             file.fsync();
         }
@@ -104,9 +104,9 @@ final class BenchFiles implements AutoCloseable {
      * Resets a file to its initial state: empty, or allocated but never written. A zeroed file is
      * only synced. This is not part of the measurement.
      */
-    void renew(WritePath.Content content) throws IOException {
-        DiskFile file = file(content);
-        switch (content) {
+    void reset(WritePath.FileKind kind) throws IOException {
+        DiskFile file = file(kind);
+        switch (kind) {
             case GROWING -> file.ftruncate(0);
             case FALLOCATED -> {
                 file.ftruncate(0);
@@ -117,16 +117,16 @@ final class BenchFiles implements AutoCloseable {
         file.fsync();
     }
 
-    DiskFile file(WritePath.Content content) {
-        DiskFile file = files.get(content);
+    DiskFile file(WritePath.FileKind kind) {
+        DiskFile file = files.get(kind);
         if (file == null) {
-            throw new IllegalStateException("no file for " + content);
+            throw new IllegalStateException("no file for " + kind);
         }
         return file;
     }
 
     Path directPath() {
-        return path(WritePath.Content.ZEROED_DIRECT);
+        return path(WritePath.FileKind.ZEROED_DIRECT);
     }
 
     long fileBytes() {
@@ -134,8 +134,8 @@ final class BenchFiles implements AutoCloseable {
     }
 
     /** The reason why direct writes are not possible; null if they are. */
-    @Nullable String directRefusal() {
-        return directRefusal;
+    @Nullable String whyNoDirectWrites() {
+        return whyNoDirectWrites;
     }
 
     /** The alignment that direct writes need; 0 or negative if the kernel reports none. */
@@ -152,7 +152,7 @@ final class BenchFiles implements AutoCloseable {
         for (DiskFile file : files.values()) {
             file.close();
         }
-        if (isCreated) {
+        if (ownsDirectory) {
             remove(disk, directory);
         }
     }

@@ -9,13 +9,13 @@ import java.util.List;
  *
  * @param directory the directory that is to hold a member's log; the benchmark creates its files in
  *     a new directory below it
- * @param neighbourDirectory directory for the second writer, which disturbs the measured writes;
- *     may be equal to {@code directory}
+ * @param neighbourDirectory directory for the neighbour, a background writer that disturbs the
+ *     measured writes; may be equal to {@code directory}
  * @param seconds total time, without the preparation
  * @param sizes bytes per write
- * @param depths numbers of concurrent writers
- * @param interferences kinds of second writer
- * @param paths the write methods to compare
+ * @param depths numbers of concurrent measured writers
+ * @param interferences the kinds of load that the neighbour makes
+ * @param writePaths the write methods to compare
  * @param fileBytes size of each of the four files that the methods write to
  * @param seed for the order of the methods, and the bytes to write
  */
@@ -26,7 +26,7 @@ public record BenchOptions(
         List<Integer> sizes,
         List<Integer> depths,
         List<Interference> interferences,
-        List<WritePath> paths,
+        List<WritePath> writePaths,
         long fileBytes,
         long seed) {
     public static final long FILE_BYTES_MIN = 4 << 20;
@@ -36,11 +36,14 @@ public record BenchOptions(
         sizes = List.copyOf(sizes);
         depths = List.copyOf(depths);
         interferences = List.copyOf(interferences);
-        paths = List.copyOf(paths);
+        writePaths = List.copyOf(writePaths);
         if (seconds < 1) {
             throw new IllegalArgumentException("the time must be at least a second");
         }
-        if (sizes.isEmpty() || depths.isEmpty() || interferences.isEmpty() || paths.isEmpty()) {
+        if (sizes.isEmpty()
+                || depths.isEmpty()
+                || interferences.isEmpty()
+                || writePaths.isEmpty()) {
             throw new IllegalArgumentException("nothing to measure");
         }
         if (fileBytes < FILE_BYTES_MIN || fileBytes > FILE_BYTES_MAX) {
@@ -50,7 +53,7 @@ public record BenchOptions(
     }
 
     /**
-     * All combinations of size, depth and second writer, in the order of the options. With the
+     * All combinations of size, depth and interference, in the order of the options. With the
      * default options, the loads that decide the disk's grade come first.
      */
     public List<DiskLoad> loads() {
@@ -66,7 +69,8 @@ public record BenchOptions(
     }
 
     /**
-     * Disk space needed: the four files, two for the second writer, and one that is being replaced.
+     * Disk space needed: the four measured files, two for the neighbour, and one that is being
+     * replaced.
      */
     long bytesNeeded() {
         return 7 * fileBytes;

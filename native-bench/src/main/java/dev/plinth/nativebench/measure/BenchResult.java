@@ -17,7 +17,8 @@ import java.util.Optional;
  * @param processorsBusyShare share of the run in which the processors were busy or taken away by
  *     the host
  * @param processorsStolenShare share of the run in which the host took the processors away
- * @param cells figures by method and load
+ * @param cells the figures, with one cell for each combination of a write method ({@link
+ *     WritePath}) and a load
  * @param unavailable methods that are not possible here, with the reason
  */
 public record BenchResult(
@@ -49,7 +50,7 @@ public record BenchResult(
     /** The figures of one method under one load; empty if no write was measured. */
     public Optional<Cell> cell(WritePath path, DiskLoad load) {
         return cells.stream()
-                .filter(cell -> cell.path() == path && cell.load().equals(load))
+                .filter(cell -> cell.writePath() == path && cell.load().equals(load))
                 .filter(cell -> cell.count() > 0)
                 .findFirst();
     }

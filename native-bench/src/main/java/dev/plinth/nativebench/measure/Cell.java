@@ -24,14 +24,14 @@ public final class Cell {
      */
     public record Point(long atNanos, long medianNanos, long maxNanos) {}
 
-    private final WritePath path;
+    private final WritePath writePath;
     private final DiskLoad load;
     private final Histogram latency = newHistogram();
     private final List<Point> points = new ArrayList<>();
     private long busyNanos;
 
-    Cell(WritePath path, DiskLoad load) {
-        this.path = path;
+    Cell(WritePath writePath, DiskLoad load) {
+        this.writePath = writePath;
         this.load = load;
     }
 
@@ -40,7 +40,7 @@ public final class Cell {
     }
 
     /** Adds the latencies of a slice that began at {@code atNanos} and lasted {@code tookNanos}. */
-    void add(long atNanos, long tookNanos, Histogram slice) {
+    void addSlice(long atNanos, long tookNanos, Histogram slice) {
         if (slice.getTotalCount() == 0) {
             return;
         }
@@ -49,8 +49,8 @@ public final class Cell {
         points.add(new Point(atNanos, slice.getValueAtPercentile(50), slice.getMaxValue()));
     }
 
-    public WritePath path() {
-        return path;
+    public WritePath writePath() {
+        return writePath;
     }
 
     public DiskLoad load() {
@@ -71,17 +71,17 @@ public final class Cell {
     }
 
     /** A percentile of the latency, in nanoseconds. */
-    public long percentile(double percent) {
+    public long percentileNanos(double percent) {
         return latency.getValueAtPercentile(percent);
     }
 
     /** Whether there were enough writes for this percentile, such as 1,000 for 99.9. */
-    public boolean supports(double percent) {
+    public boolean hasEnoughWritesFor(double percent) {
         return count() * (100 - percent) / 100 >= 1;
     }
 
     /** Writes per second of the time spent on this method. */
-    public double perSecond() {
+    public double writesPerSecond() {
         return busyNanos == 0 ? 0 : count() * 1e9 / busyNanos;
     }
 }

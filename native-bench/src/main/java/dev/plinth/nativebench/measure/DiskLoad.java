@@ -23,7 +23,10 @@ public record DiskLoad(int sizeBytes, int depth, Interference interference) {
         }
     }
 
-    /** Whether this load determines the verdict: commits of 4 KiB by one writer. */
+    /**
+     * Whether this is the load by which the benchmark rates the disk: commits of 4 KiB by one
+     * undisturbed writer.
+     */
     public boolean isBase() {
         return sizeBytes == 4096 && depth == 1 && interference == Interference.NONE;
     }

@@ -8,11 +8,11 @@ public enum Interference {
     FILL("fill", "a log segment filled with zeros again and again, in 256 KiB direct writes");
 
     private final String label;
-    private final String text;
+    private final String description;
 
-    Interference(String label, String text) {
+    Interference(String label, String description) {
         this.label = label;
-        this.text = text;
+        this.description = description;
     }
 
     /** The stable name in options and JSON. */
@@ -21,7 +21,7 @@ public enum Interference {
     }
 
     /** A description for the reports. */
-    public String text() {
-        return text;
+    public String description() {
+        return description;
     }
 }

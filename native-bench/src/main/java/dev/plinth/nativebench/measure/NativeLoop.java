@@ -105,10 +105,11 @@ public final class NativeLoop implements AutoCloseable {
                 linker.downcallHandle(
                         MemorySegment.ofAddress(codeAddress),
                         FunctionDescriptor.of(JAVA_LONG, ADDRESS, JAVA_LONG, JAVA_LONG, ADDRESS));
-        // Each call stores two ticks. Both arrays are aligned to a cache line of 64 bytes.
+        // The loop stores two readings of the counter per call. Both arrays are aligned to a cache
+        // line of 64 bytes.
         ticks = arena.allocate((long) countMax * 2 * Long.BYTES, 64);
         arguments = arena.allocate((long) ARGUMENTS * Long.BYTES, 64);
-        nanosPerTick = calibrate();
+        nanosPerTick = measureNanosPerTick();
     }
 
     /** Whether the processor can run the machine code. */
@@ -161,8 +162,7 @@ public final class NativeLoop implements AutoCloseable {
      */
     public record Call(
             int number, long a0, long a1, long a2, long a3, long stride, long a4, long a5) {
-        /** A call without arguments. */
-        public static Call plain(int number) {
+        public static Call withoutArguments(int number) {
             return new Call(number, 0, 0, 0, 0, 0, 0, 0);
         }
     }
@@ -173,7 +173,7 @@ public final class NativeLoop implements AutoCloseable {
      * @param path for error messages
      * @return the duration of each of the {@code count} calls, in nanoseconds
      */
-    public long[] run(Call call, int count, Path path) throws PosixException {
+    public long[] measureEachCall(Call call, int count, Path path) throws PosixException {
         if (count > countMax) {
             throw new IllegalArgumentException(count + " calls, at most " + countMax);
         }
@@ -190,7 +190,7 @@ public final class NativeLoop implements AutoCloseable {
      *
      * @return nanoseconds for all calls together, including the time measurement inside the loop
      */
-    public long runTotal(Call call, int count, Path path) throws PosixException {
+    public long measureTotalNanos(Call call, int count, Path path) throws PosixException {
         if (count > countMax) {
             throw new IllegalArgumentException(count + " calls, at most " + countMax);
         }
@@ -221,7 +221,7 @@ public final class NativeLoop implements AutoCloseable {
      * Returns the nanoseconds per tick, by comparing the counter with the clock for a tenth of a
      * second.
      */
-    private double calibrate() {
+    private double measureNanosPerTick() {
         long startTick = tickNow();
         long start = System.nanoTime();
         long end = start;
@@ -236,7 +236,7 @@ public final class NativeLoop implements AutoCloseable {
      */
     private long tickNow() {
         try {
-            invoke(Call.plain(SYS_GETPPID), 1, Path.of("getppid"));
+            invoke(Call.withoutArguments(SYS_GETPPID), 1, Path.of("getppid"));
         } catch (PosixException e) {
             throw new IllegalStateException("getppid cannot fail", e);
         }

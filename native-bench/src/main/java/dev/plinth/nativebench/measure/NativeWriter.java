@@ -35,14 +35,14 @@ final class NativeWriter implements AutoCloseable {
     /**
      * What a writer needs while it is enabled.
      *
-     * @param vector address and length of the bytes to write, as the system call expects them
+     * @param iovec address and length of the bytes to write, as the system call expects them
      */
     private record Resources(
             Path path,
             NativeLoop loop,
             NativeFile file,
             Arena arena,
-            MemorySegment vector,
+            MemorySegment iovec,
             MemorySegment bytes,
             long fileBytes) {}
 
@@ -70,18 +70,18 @@ final class NativeWriter implements AutoCloseable {
 
     /**
      * Writes for about {@code sliceNanos}, adds each write's time to {@code latency}, and returns
-     * how long it took.
+     * the total elapsed time.
      */
     long run(int sizeBytes, long sliceNanos, Clock clock, Histogram latency) throws PosixException {
         if (resources == null) {
             throw new IllegalStateException("no native loop");
         }
-        resources.vector.set(JAVA_LONG, 0, resources.bytes.address());
-        resources.vector.set(JAVA_LONG, 8, sizeBytes);
+        resources.iovec.set(JAVA_LONG, 0, resources.bytes.address());
+        resources.iovec.set(JAVA_LONG, 8, sizeBytes);
         long start = clock.monotonicNanos();
-        long passed = 0;
-        while (passed < sliceNanos) {
-            int count = nextBatchSize(sliceNanos - passed, resources.fileBytes / sizeBytes);
+        long elapsedNanos = 0;
+        while (elapsedNanos < sliceNanos) {
+            int count = nextBatchSize(sliceNanos - elapsedNanos, resources.fileBytes / sizeBytes);
             if (position + (long) count * sizeBytes > resources.fileBytes) {
                 position = 0;
             }
@@ -89,22 +89,22 @@ final class NativeWriter implements AutoCloseable {
                     new NativeLoop.Call(
                             SYS_PWRITEV2,
                             resources.file.descriptor(),
-                            resources.vector.address(),
+                            resources.iovec.address(),
                             1, // the number of vectors
                             position,
                             /* stride= */ sizeBytes,
                             0, // the high half of the position, unused on 64 bits
                             RWF_DSYNC);
             long sum = 0;
-            for (long writeNanos : resources.loop.run(call, count, resources.path)) {
-                latency.recordValue(PathWriter.clamp(writeNanos));
+            for (long writeNanos : resources.loop.measureEachCall(call, count, resources.path)) {
+                latency.recordValue(TimedWriter.clampLatency(writeNanos));
                 sum += writeNanos;
             }
             lastMeanNanos = sum / count;
             position += (long) count * sizeBytes;
-            passed = clock.monotonicNanos() - start;
+            elapsedNanos = clock.monotonicNanos() - start;
         }
-        return passed;
+        return elapsedNanos;
     }
 
     private int nextBatchSize(long leftNanos, long writesInFile) {

@@ -47,7 +47,9 @@ record ProcessorTime(long busyTicks, long idleTicks, long stolenTicks) {
      */
     double busyShareSince(ProcessorTime earlier) {
         long all = allTicks() - earlier.allTicks();
-        return all <= 0 ? 0 : (double) (busyTicks - earlier.busyTicks + stolen(earlier)) / all;
+        return all <= 0
+                ? 0
+                : (double) (busyTicks - earlier.busyTicks + stolenTicksSince(earlier)) / all;
     }
 
     /**
@@ -56,10 +58,10 @@ record ProcessorTime(long busyTicks, long idleTicks, long stolenTicks) {
      */
     double stolenShareSince(ProcessorTime earlier) {
         long all = allTicks() - earlier.allTicks();
-        return all <= 0 ? 0 : (double) stolen(earlier) / all;
+        return all <= 0 ? 0 : (double) stolenTicksSince(earlier) / all;
     }
 
-    private long stolen(ProcessorTime earlier) {
+    private long stolenTicksSince(ProcessorTime earlier) {
         return stolenTicks - earlier.stolenTicks;
     }
 

@@ -3,22 +3,22 @@ package dev.plinth.nativebench.measure;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Chooses the file position of each write of the disk benchmark. Writes follow each other through
- * the file, and start again at the beginning of a zeroed file. The other files must be reset once
- * they are full. Thread-safe.
+ * Chooses the file position of each write of the disk benchmark. The writes are sequential. In a
+ * file that was filled with zeros beforehand, they wrap around at the end. The caller must reset
+ * any other kind of file once it is full. Thread-safe.
  */
 final class WriteCursor {
-    private final WritePath.Content content;
+    private final WritePath.FileKind fileKind;
     private final long fileBytes;
     private final AtomicLong next = new AtomicLong();
 
-    WriteCursor(WritePath.Content content, long fileBytes) {
-        this.content = content;
+    WriteCursor(WritePath.FileKind fileKind, long fileBytes) {
+        this.fileKind = fileKind;
         this.fileBytes = fileBytes;
     }
 
     /** Reserves the position of the next write. Returns -1 if the file has to be reset first. */
-    long take(int sizeBytes) {
+    long reserve(int sizeBytes) {
         while (true) {
             long position = next.get();
             boolean fits = position + sizeBytes <= fileBytes;
@@ -34,12 +34,12 @@ final class WriteCursor {
 
     /** Whether writes start again at the beginning of a full file, without a reset. */
     private boolean wraps() {
-        return content == WritePath.Content.ZEROED_DIRECT
-                || content == WritePath.Content.ZEROED_BUFFERED;
+        return fileKind == WritePath.FileKind.ZEROED_DIRECT
+                || fileKind == WritePath.FileKind.ZEROED_BUFFERED;
     }
 
     /** Whether the file has to be reset before the next write. */
-    boolean isUsedUp(int sizeBytes) {
+    boolean needsReset(int sizeBytes) {
         return !wraps() && next.get() + sizeBytes > fileBytes;
     }
 

@@ -9,53 +9,53 @@ public enum WritePath {
             "direct-dsync",
             "zeroed file, O_DIRECT, pwritev2(RWF_DSYNC)",
             "Plinth",
-            Content.ZEROED_DIRECT,
+            FileKind.ZEROED_DIRECT,
             /* durable= */ true),
     DIRECT_FDATASYNC(
             "direct-fdatasync",
             "zeroed file, O_DIRECT, pwrite + fdatasync",
             "Plinth without RWF_DSYNC",
-            Content.ZEROED_DIRECT,
+            FileKind.ZEROED_DIRECT,
             /* durable= */ true),
     BUFFERED_DSYNC(
             "buffered-dsync",
             "zeroed file, page cache, pwritev2(RWF_DSYNC)",
             "Plinth without O_DIRECT",
-            Content.ZEROED_BUFFERED,
+            FileKind.ZEROED_BUFFERED,
             /* durable= */ true),
     BUFFERED_FDATASYNC(
             "buffered-fdatasync",
             "zeroed file, page cache, pwrite + fdatasync",
             "Plinth's last resort",
-            Content.ZEROED_BUFFERED,
+            FileKind.ZEROED_BUFFERED,
             /* durable= */ true),
     FALLOCATE(
             "fallocate",
             "fallocated file, page cache, pwrite + fdatasync",
             "etcd",
-            Content.FALLOCATED,
+            FileKind.FALLOCATED,
             /* durable= */ true),
     APPEND(
             "append",
             "growing file, page cache, pwrite + fdatasync",
             "what the usual fio recipe measures",
-            Content.GROWING,
+            FileKind.GROWING,
             /* durable= */ true),
     NATIVE_LOOP(
             "native-loop",
             "like direct-dsync, in a loop of machine code",
             "minimum without Java",
-            Content.ZEROED_DIRECT,
+            FileKind.ZEROED_DIRECT,
             /* durable= */ true),
     NO_SYNC(
             "no-sync",
             "zeroed file, O_DIRECT, no sync",
             "not durable: minimum for the device",
-            Content.ZEROED_DIRECT,
+            FileKind.ZEROED_DIRECT,
             /* durable= */ false);
 
     /** The state of the file before a write, and for zeroed files how they are opened. */
-    enum Content {
+    enum FileKind {
         ZEROED_DIRECT,
         ZEROED_BUFFERED,
         FALLOCATED,
@@ -63,16 +63,16 @@ public enum WritePath {
     }
 
     private final String label;
-    private final String method;
+    private final String description;
     private final String role;
-    private final Content content;
+    private final FileKind fileKind;
     private final boolean durable;
 
-    WritePath(String label, String method, String role, Content content, boolean durable) {
+    WritePath(String label, String description, String role, FileKind fileKind, boolean durable) {
         this.label = label;
-        this.method = method;
+        this.description = description;
         this.role = role;
-        this.content = content;
+        this.fileKind = fileKind;
         this.durable = durable;
     }
 
@@ -82,8 +82,8 @@ public enum WritePath {
     }
 
     /** The kind of file and the system calls. */
-    public String method() {
-        return method;
+    public String description() {
+        return description;
     }
 
     /** Who writes in this way, or why the method is measured. */
@@ -96,11 +96,11 @@ public enum WritePath {
         return durable;
     }
 
-    Content content() {
-        return content;
+    FileKind fileKind() {
+        return fileKind;
     }
 
     boolean isDirect() {
-        return content == Content.ZEROED_DIRECT;
+        return fileKind == FileKind.ZEROED_DIRECT;
     }
 }

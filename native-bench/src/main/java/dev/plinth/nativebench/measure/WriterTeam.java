@@ -34,23 +34,28 @@ final class WriterTeam implements AutoCloseable {
     }
 
     /**
-     * Runs a slice with {@code depth} writers.
+     * Lets {@code writerCount} threads write for one slice.
      *
      * @param latency receives the latencies of all writers
      * @return time from the start of the first write to the end of the last
      */
-    long run(PathWriter writer, int depth, MemorySegment bytes, long sliceNanos, Histogram latency)
+    long run(
+            TimedWriter writer,
+            int writerCount,
+            MemorySegment bytes,
+            long sliceNanos,
+            Histogram latency)
             throws IOException {
-        CyclicBarrier start = new CyclicBarrier(depth);
+        CyclicBarrier start = new CyclicBarrier(writerCount);
         List<Future<Span>> spans = new ArrayList<>();
-        for (int i = 0; i < depth; i++) {
+        for (int i = 0; i < writerCount; i++) {
             Histogram writerLatency = latencies.get(i);
             writerLatency.reset();
             spans.add(threads.submit(() -> write(writer, bytes, sliceNanos, start, writerLatency)));
         }
         long begin = Long.MAX_VALUE;
         long end = Long.MIN_VALUE;
-        for (int i = 0; i < depth; i++) {
+        for (int i = 0; i < writerCount; i++) {
             Span span = await(spans.get(i));
             begin = Math.min(begin, span.begin());
             end = Math.max(end, span.end());
@@ -62,7 +67,7 @@ final class WriterTeam implements AutoCloseable {
     private record Span(long begin, long end) {}
 
     private Span write(
-            PathWriter writer,
+            TimedWriter writer,
             MemorySegment bytes,
             long sliceNanos,
             CyclicBarrier start,
@@ -70,7 +75,7 @@ final class WriterTeam implements AutoCloseable {
             throws IOException, InterruptedException, BrokenBarrierException {
         start.await();
         long begin = clock.monotonicNanos();
-        return new Span(begin, writer.run(bytes, begin + sliceNanos, latency));
+        return new Span(begin, writer.writeUntil(bytes, begin + sliceNanos, latency));
     }
 
     private static Span await(Future<Span> span) throws IOException {

@@ -31,9 +31,9 @@ public final class BenchJson {
         json.name("fileBytes").value(result.options().fileBytes());
         json.name("seed").value(result.options().seed());
         json.name("directAlignmentBytes").value(result.directAlignmentBytes());
-        number(json, "zeroFillBytesPerSecond", result.zeroFillBytesPerSecond());
-        number(json, "processorsBusyShare", result.processorsBusyShare());
-        number(json, "processorsStolenShare", result.processorsStolenShare());
+        writeRounded(json, "zeroFillBytesPerSecond", result.zeroFillBytesPerSecond());
+        writeRounded(json, "processorsBusyShare", result.processorsBusyShare());
+        writeRounded(json, "processorsStolenShare", result.processorsStolenShare());
         json.name("verdict");
         write(verdict, json);
         json.name("storage");
@@ -50,15 +50,16 @@ public final class BenchJson {
         json.endArray().endObject();
     }
 
-    private static void number(JsonWriter json, String name, double value) throws IOException {
+    private static void writeRounded(JsonWriter json, String name, double value)
+            throws IOException {
         json.name(name).value(IndentedJson.rounded(value));
     }
 
     private static void write(Verdict verdict, JsonWriter json) throws IOException {
         json.beginObject();
         json.name("grade").value(verdict.grade().name().toLowerCase(Locale.ROOT));
-        if (verdict.judged().isPresent()) {
-            json.name("judged").value(verdict.judged().get().path().label());
+        if (verdict.gradedCell().isPresent()) {
+            json.name("judged").value(verdict.gradedCell().get().writePath().label());
         }
         json.name("reason").value(verdict.reason());
         json.name("advice").beginArray();
@@ -68,28 +69,28 @@ public final class BenchJson {
         json.endArray().endObject();
     }
 
-    /** Writes the figures of one write method under one load. */
+    /** Writes a cell, which has the figures of one write method under one load. */
     private static void write(Cell cell, JsonWriter json) throws IOException {
         json.beginObject();
-        json.name("path").value(cell.path().label());
-        json.name("durable").value(cell.path().isDurable());
+        json.name("path").value(cell.writePath().label());
+        json.name("durable").value(cell.writePath().isDurable());
         json.name("sizeBytes").value(cell.load().sizeBytes());
         json.name("depth").value(cell.load().depth());
         json.name("interference").value(cell.load().interference().label());
         json.name("writes").value(cell.count());
-        number(json, "writesPerSecond", cell.perSecond());
-        number(json, "mean", cell.latency().getMean());
-        json.name("p10").value(cell.percentile(10));
-        json.name("p50").value(cell.percentile(50));
-        json.name("p90").value(cell.percentile(90));
-        json.name("p99").value(cell.percentile(99));
-        json.name("p999").value(cell.percentile(99.9));
-        json.name("p9999").value(cell.percentile(99.99));
+        writeRounded(json, "writesPerSecond", cell.writesPerSecond());
+        writeRounded(json, "mean", cell.latency().getMean());
+        json.name("p10").value(cell.percentileNanos(10));
+        json.name("p50").value(cell.percentileNanos(50));
+        json.name("p90").value(cell.percentileNanos(90));
+        json.name("p99").value(cell.percentileNanos(99));
+        json.name("p999").value(cell.percentileNanos(99.9));
+        json.name("p9999").value(cell.percentileNanos(99.99));
         json.name("max").value(cell.latency().getMaxValue());
         json.name("histogram");
-        IndentedJson.row(json, row -> histogram(cell, row));
+        IndentedJson.writeArrayOnOneLine(json, row -> writeHistogram(cell, row));
         json.name("series");
-        IndentedJson.row(json, row -> series(cell, row));
+        IndentedJson.writeArrayOnOneLine(json, row -> writeSeries(cell, row));
         json.endObject();
     }
 
@@ -97,7 +98,7 @@ public final class BenchJson {
      * Writes a pair for each range of latencies: its upper bound, and the number of writes in it.
      * Skips empty ranges.
      */
-    private static void histogram(Cell cell, JsonWriter json) throws IOException {
+    private static void writeHistogram(Cell cell, JsonWriter json) throws IOException {
         // The first range ends at 1000 ns, and each bound is 1.2 times the one before.
         for (HistogramIterationValue value : cell.latency().logarithmicBucketValues(1000, 1.2)) {
             if (value.getCountAddedInThisIterationStep() > 0) {
@@ -110,10 +111,10 @@ public final class BenchJson {
     }
 
     /**
-     * Writes a triple for each slice, a period of about 40 ms in which one method wrote: its start,
-     * its median latency and its largest one.
+     * Writes a triple for each slice: its start, its median latency and its largest latency. A
+     * slice is a period of about 40 ms in which one write method was measured.
      */
-    private static void series(Cell cell, JsonWriter json) throws IOException {
+    private static void writeSeries(Cell cell, JsonWriter json) throws IOException {
         for (Cell.Point point : cell.points()) {
             json.beginArray()
                     .value(point.atNanos())

@@ -39,8 +39,9 @@ public final class BenchText {
         text.append(
                 "  %-19s %9s %9s %9s %9s %9s %10s%n"
                         .formatted("path", "p50", "p99", "p99.9", "p99.99", "max", "writes"));
+        // A cell has the measurements of one write method under this load.
         for (Cell cell : result.cells(load)) {
-            text.append("  %-19s".formatted(cell.path().label()));
+            text.append("  %-19s".formatted(cell.writePath().label()));
             for (double percentile : PERCENTILES) {
                 text.append(" %9s".formatted(percentile(cell, percentile)));
             }
@@ -48,13 +49,15 @@ public final class BenchText {
                     " %9s %10s%n"
                             .formatted(
                                     Units.time(cell.latency().getMaxValue()),
-                                    Units.rate(cell.perSecond())));
+                                    Units.rate(cell.writesPerSecond())));
         }
         text.append(System.lineSeparator());
     }
 
     /** Formats a percentile, or a dash if there were too few writes for it. */
     static String percentile(Cell cell, double percentile) {
-        return cell.supports(percentile) ? Units.time(cell.percentile(percentile)) : "–";
+        return cell.hasEnoughWritesFor(percentile)
+                ? Units.time(cell.percentileNanos(percentile))
+                : "–";
     }
 }

@@ -56,28 +56,28 @@ public enum Grade {
     private final long p99MicrosMax;
     private final long p99BesideWriterMicrosMax;
     private final int exitCode;
-    private final String use;
+    private final String recommendation;
 
     Grade(
             long medianMicrosMax,
             long p99MicrosMax,
             long p99BesideWriterMicrosMax,
             int exitCode,
-            String use) {
+            String recommendation) {
         this.medianMicrosMax = medianMicrosMax;
         this.p99MicrosMax = p99MicrosMax;
         this.p99BesideWriterMicrosMax = p99BesideWriterMicrosMax;
         this.exitCode = exitCode;
-        this.use = use;
+        this.recommendation = recommendation;
     }
 
     /** Whether this grade is given by latency limits. */
-    public boolean hasBounds() {
+    public boolean hasLatencyLimits() {
         return this != SUSPICIOUS && this != UNSAFE;
     }
 
-    boolean meets(long medianNanos, long p99Nanos, long p99BesideWriterNanos) {
-        return hasBounds()
+    boolean isMetBy(long medianNanos, long p99Nanos, long p99BesideWriterNanos) {
+        return hasLatencyLimits()
                 && TimeUnit.NANOSECONDS.toMicros(medianNanos) < medianMicrosMax
                 && TimeUnit.NANOSECONDS.toMicros(p99Nanos) < p99MicrosMax
                 && TimeUnit.NANOSECONDS.toMicros(p99BesideWriterNanos) < p99BesideWriterMicrosMax;
@@ -101,7 +101,7 @@ public enum Grade {
     }
 
     /** What a disk of this grade is good for, as a text for the reports. */
-    public String use() {
-        return use;
+    public String recommendation() {
+        return recommendation;
     }
 }

@@ -7,9 +7,9 @@ import java.util.Optional;
 import org.HdrHistogram.HistogramIterationValue;
 
 /**
- * Draws the latencies of one write method as a histogram, for the {@link HtmlReport}. The columns
- * show the share of all writes on a logarithmic axis. A line shows the same method with a second
- * writer.
+ * Draws the latencies of one write method as a histogram, for the {@link HtmlReport}. The latency
+ * axis is logarithmic, and a column's height is its share of all writes. An outline shows the same
+ * method while a second writer disturbs the disk.
  */
 final class HistogramChart {
     // Vertical positions and heights are in pixels. Horizontal ones are in percent of the width.
@@ -31,12 +31,12 @@ final class HistogramChart {
         for (int i = 0; i < COLUMNS; i++) {
             highest = Math.max(highest, Math.max(shares[i], secondWriterShares[i]));
         }
-        String style = PathStyle.of(alone.path());
+        String style = PathStyle.of(alone.writePath());
         Svg svg =
                 new Svg(
                         BOTTOM + AXIS_HEIGHT,
-                        "Latencies of " + alone.path().label() + ", " + alone.load().title());
-        scale.drawAcross(svg, TOP, BOTTOM, Units::roundTime);
+                        "Latencies of " + alone.writePath().label() + ", " + alone.load().title());
+        scale.drawHorizontal(svg, TOP, BOTTOM, Units::roundTime);
         double width = WIDTH / COLUMNS;
         for (int i = 0; i < COLUMNS; i++) {
             if (shares[i] > 0) {
@@ -79,19 +79,19 @@ final class HistogramChart {
     /** Draws a vertical line at a percentile, with its name above it. */
     private static void drawMarker(
             Svg svg, Axis scale, Cell cell, double percent, String name, String anchor) {
-        double x = scale.at((double) cell.percentile(percent));
+        double x = scale.positionOf((double) cell.percentileNanos(percent));
         svg.line(x, TOP - 4, x, BOTTOM, "marker");
 
         // Near an edge of the image, turn the label inward so that it is not cut off.
         String fittingAnchor = x > 90 ? "end" : x < 10 ? "start" : anchor;
-        svg.letters(x, TOP - 7, fittingAnchor, "tick", name);
+        svg.anchoredText(x, TOP - 7, fittingAnchor, "tick", name);
     }
 
     /** Returns, for each column, the share of all writes whose latency falls into it. */
     private static double[] shares(Cell cell, Axis scale) {
         double[] shares = new double[COLUMNS];
         for (HistogramIterationValue value : cell.latency().recordedValues()) {
-            int column = (int) (scale.share((double) value.getValueIteratedTo()) * COLUMNS);
+            int column = (int) (scale.fractionOf((double) value.getValueIteratedTo()) * COLUMNS);
             shares[Math.min(COLUMNS - 1, column)] +=
                     (double) value.getCountAtValueIteratedTo() / cell.count();
         }

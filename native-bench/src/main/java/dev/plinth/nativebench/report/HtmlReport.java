@@ -26,7 +26,7 @@ import java.util.Optional;
  * Writes the result of {@code plinth disk bench} as a self-contained HTML file without scripts. It
  * follows the reader's light or dark theme. The order follows the reader's questions: Is the disk
  * good? How do the write methods compare? How much do single writes vary, and when? Then come all
- * figures, the storage below, and how to read the report.
+ * figures, the underlying storage, and how to read the report.
  *
  * <p>A {@link Cell} has the figures of one write method ({@link WritePath}) under one load.
  */
@@ -35,14 +35,14 @@ public final class HtmlReport {
     private final Verdict verdict;
 
     /** The load that determines the verdict. */
-    private final DiskLoad base;
+    private final DiskLoad baseLoad;
 
     private final StringBuilder page = new StringBuilder(1 << 16);
 
     private HtmlReport(BenchResult result, Verdict verdict) {
         this.result = result;
         this.verdict = verdict;
-        this.base = result.baseLoad();
+        this.baseLoad = result.baseLoad();
     }
 
     /** Returns the whole file. */
@@ -90,11 +90,11 @@ public final class HtmlReport {
         page.append("<section class=\"sheet verdict ")
                 .append(colour(verdict.grade()))
                 .append("\"><strong>")
-                .append(word(verdict.grade()))
+                .append(displayName(verdict.grade()))
                 .append("</strong><p>")
                 .append(escape(verdict.reason()))
                 .append("</p>");
-        verdict.judged().ifPresent(this::appendKeyFigures);
+        verdict.gradedCell().ifPresent(this::appendKeyFigures);
         if (!verdict.advice().isEmpty()) {
             page.append("<ul>");
             verdict.advice().forEach(a -> page.append("<li>").append(escape(a)).append("</li>"));
@@ -111,12 +111,14 @@ public final class HtmlReport {
 
     private void appendKeyFigures(Cell cell) {
         page.append("<div class=\"tiles\">");
-        appendTile(Units.time(cell.percentile(50)), "median of " + cell.load().title());
-        appendTile(Units.time(cell.percentile(99)), "99th percentile");
+        appendTile(Units.time(cell.percentileNanos(50)), "median of " + cell.load().title());
+        appendTile(Units.time(cell.percentileNanos(99)), "99th percentile");
         withSecondWriter(cell)
-                .ifPresent(b ->
-                        appendTile(Units.time(b.percentile(99)), "99th, with a second writer"));
-        appendTile(Units.rate(cell.perSecond()), "durable writes");
+                .ifPresent(disturbed ->
+                        appendTile(
+                                Units.time(disturbed.percentileNanos(99)),
+                                "99th, with a second writer"));
+        appendTile(Units.rate(cell.writesPerSecond()), "durable writes");
         page.append("</div>");
     }
 
@@ -128,23 +130,25 @@ public final class HtmlReport {
         page.append("<tr")
                 .append(grade == verdict.grade() ? " class=\"here\"" : "")
                 .append("><td>")
-                .append(word(grade))
+                .append(displayName(grade))
                 .append("</td>");
-        if (!grade.hasBounds() || grade == Grade.UNUSABLE) {
+        if (!grade.hasLatencyLimits() || grade == Grade.UNUSABLE) {
             page.append("<td>–</td><td>–</td><td>–</td>");
         } else {
             appendBound(grade.medianMicrosMax());
             appendBound(grade.p99MicrosMax());
             appendBound(grade.p99BesideWriterMicrosMax());
         }
-        page.append("<td class=\"wide\">").append(escape(grade.use())).append("</td></tr>");
+        page.append("<td class=\"wide\">")
+                .append(escape(grade.recommendation()))
+                .append("</td></tr>");
     }
 
     private void appendBound(long micros) {
         page.append("<td>&lt; ").append(Units.roundTime(micros * 1e3)).append("</td>");
     }
 
-    private static String word(Grade grade) {
+    private static String displayName(Grade grade) {
         String name = grade.name();
         return name.charAt(0) + name.substring(1).toLowerCase(Locale.ROOT);
     }
@@ -164,46 +168,58 @@ public final class HtmlReport {
     private Optional<Cell> withSecondWriter(Cell cell) {
         DiskLoad load = cell.load();
         return result.cell(
-                cell.path(), new DiskLoad(load.sizeBytes(), load.depth(), Interference.DATABASE));
+                cell.writePath(),
+                new DiskLoad(load.sizeBytes(), load.depth(), Interference.DATABASE));
     }
 
-    private List<Cell> measured(DiskLoad load) {
+    private List<Cell> measuredCells(DiskLoad load) {
         return result.cells(load).stream().filter(cell -> cell.count() > 0).toList();
     }
 
     private void appendMethodComparison() {
         DiskLoad secondWriterLoad =
-                new DiskLoad(base.sizeBytes(), base.depth(), Interference.DATABASE);
+                new DiskLoad(baseLoad.sizeBytes(), baseLoad.depth(), Interference.DATABASE);
         boolean showsBothLoads =
-                base.interference() == Interference.NONE && !measured(secondWriterLoad).isEmpty();
-        List<Cell> shown = new ArrayList<>(measured(base));
+                baseLoad.interference() == Interference.NONE
+                        && !measuredCells(secondWriterLoad).isEmpty();
+        List<Cell> shown = new ArrayList<>(measuredCells(baseLoad));
         if (showsBothLoads) {
-            shown.addAll(measured(secondWriterLoad));
+            shown.addAll(measuredCells(secondWriterLoad));
         }
-        Axis scale = RangeChart.scale(shown);
+        Axis scale = PercentileChart.scale(shown);
         page.append("<h2>Write methods, ")
-                .append(escape(base.title()))
+                .append(escape(baseLoad.title()))
                 .append(
                         "</h2><p class=\"quiet\">The dot is the median. The bar ends at the 99th percentile, the line at"
                                 + " the 99.9th. On the right: median · 99th.</p><div"
                                 + " class=\"sheet\">")
-                .append(RangeChart.draw("Write methods, " + base.title(), measured(base), scale))
+                .append(
+                        PercentileChart.draw(
+                                "Write methods, " + baseLoad.title(),
+                                measuredCells(baseLoad),
+                                scale))
                 .append("</div>");
         if (showsBothLoads) {
             page.append("<h3>The same with a second writer</h3><p class=\"quiet\">")
-                    .append(escape(Interference.DATABASE.text()))
+                    .append(escape(Interference.DATABASE.description()))
                     .append("</p><div class=\"sheet\">")
                     .append(
-                            RangeChart.draw(
-                                    secondWriterLoad.title(), measured(secondWriterLoad), scale))
+                            PercentileChart.draw(
+                                    secondWriterLoad.title(),
+                                    measuredCells(secondWriterLoad),
+                                    scale))
                     .append("</div>");
         }
         page.append("<dl class=\"sheet\">");
-        for (Cell cell : measured(base)) {
+        for (Cell cell : measuredCells(baseLoad)) {
             page.append("<dt>")
-                    .append(cell.path().label())
+                    .append(cell.writePath().label())
                     .append("</dt><dd>")
-                    .append(escape(cell.path().method() + " – " + cell.path().role()))
+                    .append(
+                            escape(
+                                    cell.writePath().description()
+                                            + " – "
+                                            + cell.writePath().role()))
                     .append("</dd>");
         }
         page.append("</dl>\n");
@@ -212,29 +228,34 @@ public final class HtmlReport {
     private void appendHistograms() {
         long low = Long.MAX_VALUE;
         long high = 0;
-        for (Cell cell : measured(base)) {
-            low = Math.min(low, cell.percentile(0.1));
-            high = Math.max(high, cell.percentile(99.9));
-            high = Math.max(high, withSecondWriter(cell).map(b -> b.percentile(99)).orElse(0L));
+        for (Cell cell : measuredCells(baseLoad)) {
+            low = Math.min(low, cell.percentileNanos(0.1));
+            high = Math.max(high, cell.percentileNanos(99.9));
+            high =
+                    Math.max(
+                            high,
+                            withSecondWriter(cell)
+                                    .map(disturbed -> disturbed.percentileNanos(99))
+                                    .orElse(0L));
         }
         Axis scale = Axis.logarithmic((double) Math.max(1, low), (double) high);
         page.append("<h2>How long single writes take</h2><p class=\"quiet\">")
-                .append(escape(base.title()))
+                .append(escape(baseLoad.title()))
                 .append(
                         ". The columns show the share of all writes. The last one includes all longer times.</p>")
                 .append("<div class=\"legend\">")
                 .append(HtmlPage.legend("other", "alone"))
                 .append(HtmlPage.legend("outline", "with a second writer"))
                 .append("</div><div class=\"pair\">");
-        for (Cell cell : measured(base)) {
+        for (Cell cell : measuredCells(baseLoad)) {
             Optional<Cell> withSecondWriter =
-                    base.interference() == Interference.NONE
+                    baseLoad.interference() == Interference.NONE
                             ? withSecondWriter(cell)
                             : Optional.empty();
             page.append("<div class=\"sheet\"><h3>")
-                    .append(cell.path().label())
+                    .append(cell.writePath().label())
                     .append("</h3><span class=\"quiet\">")
-                    .append(escape(cell.path().role()))
+                    .append(escape(cell.writePath().role()))
                     .append("</span>")
                     .append(HistogramChart.draw(cell, withSecondWriter, scale))
                     .append("</div>");
@@ -248,15 +269,15 @@ public final class HtmlReport {
                 .append(" slowest write.</p>")
                 .append("<div class=\"pair\">");
         for (DiskLoad load : result.loads()) {
-            if (load.sizeBytes() != base.sizeBytes() || load.depth() != base.depth()) {
+            if (load.sizeBytes() != baseLoad.sizeBytes() || load.depth() != baseLoad.depth()) {
                 continue;
             }
             // Only Plinth's method and etcd's are drawn.
             List<Cell> cells =
-                    measured(load).stream()
+                    measuredCells(load).stream()
                             .filter(cell ->
-                                    cell.path() == WritePath.DIRECT_DSYNC
-                                            || cell.path() == WritePath.FALLOCATE)
+                                    cell.writePath() == WritePath.DIRECT_DSYNC
+                                            || cell.writePath() == WritePath.FALLOCATE)
                             .toList();
             page.append(TimeChart.draw(load.title(), cells));
         }
@@ -268,13 +289,13 @@ public final class HtmlReport {
                 .append(" percentile.</p><div class=\"sheet\">");
         for (DiskLoad load : result.loads()) {
             page.append("<details")
-                    .append(load.equals(base) ? " open=\"open\"" : "")
+                    .append(load.equals(baseLoad) ? " open=\"open\"" : "")
                     .append("><summary>")
                     .append(escape(load.title()))
                     .append("</summary><div class=\"scroll\"><table><tr><th>path</th><th>p50</th>")
                     .append("<th>p99</th><th>p99.9</th><th>p99.99</th><th>max</th><th>writes</th>")
                     .append("<th>measured</th></tr>");
-            measured(load).forEach(this::appendRow);
+            measuredCells(load).forEach(this::appendRow);
             page.append("</table></div></details>");
         }
         page.append("</div>\n");
@@ -282,9 +303,9 @@ public final class HtmlReport {
 
     private void appendRow(Cell cell) {
         page.append("<tr class=\"")
-                .append(PathStyle.of(cell.path()))
+                .append(PathStyle.of(cell.writePath()))
                 .append("\"><td>")
-                .append(cell.path().label())
+                .append(cell.writePath().label())
                 .append("</td>");
         for (double percentile : BenchText.PERCENTILES) {
             page.append("<td>").append(BenchText.percentile(cell, percentile)).append("</td>");
@@ -292,7 +313,7 @@ public final class HtmlReport {
         page.append("<td>")
                 .append(Units.time(cell.latency().getMaxValue()))
                 .append("</td><td>")
-                .append(Units.rate(cell.perSecond()))
+                .append(Units.rate(cell.writesPerSecond()))
                 .append("</td><td>")
                 .append(String.format(Locale.ROOT, "%,d", cell.count()))
                 .append("</td></tr>");

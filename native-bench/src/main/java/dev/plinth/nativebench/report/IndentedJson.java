@@ -19,11 +19,11 @@ public final class IndentedJson {
 
     /** Writes a value, or the elements of an array. */
     @FunctionalInterface
-    public interface Part {
+    public interface ContentWriter {
         void write(JsonWriter json) throws IOException;
     }
 
-    public static String of(Part document) {
+    public static String of(ContentWriter document) {
         StringWriter text = new StringWriter();
         try (JsonWriter json = new JsonWriter(text)) {
             json.setFormattingStyle(INDENTED);
@@ -34,8 +34,7 @@ public final class IndentedJson {
         return text.toString();
     }
 
-    /** Writes an array on a single line. */
-    static void row(JsonWriter json, Part elements) throws IOException {
+    static void writeArrayOnOneLine(JsonWriter json, ContentWriter elements) throws IOException {
         json.beginArray();
         json.setFormattingStyle(ONE_LINE);
         elements.write(json);

@@ -3,8 +3,8 @@ package dev.plinth.nativebench.report;
 import dev.plinth.nativebench.measure.WritePath;
 
 /**
- * Chooses the CSS class of a write method in the {@link HtmlReport}. Plinth and etcd have their own
- * colours, the others are grey.
+ * Chooses the CSS class of a {@link WritePath} (a method of writing durably) in the {@link
+ * HtmlReport}. The methods of Plinth and etcd have their own colours, the others are grey.
  */
 final class PathStyle {
     private PathStyle() {}

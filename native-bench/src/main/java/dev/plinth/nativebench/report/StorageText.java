@@ -154,7 +154,7 @@ public final class StorageText {
             Mount mount = facts.mount().get();
             json.name("mountPoint").value(mount.mountPoint());
             json.name("source").value(mount.source());
-            words(json, "mountOptions", new LinkedHashSet<>(mount.options()));
+            writeStringArray(json, "mountOptions", new LinkedHashSet<>(mount.options()));
         }
         if (facts.ext4().isPresent()) {
             json.name("ext4");
@@ -180,10 +180,10 @@ public final class StorageText {
         json.endArray().endObject();
     }
 
-    private static void words(JsonWriter json, String name, Collection<String> words)
+    private static void writeStringArray(JsonWriter json, String name, Collection<String> words)
             throws IOException {
         json.name(name);
-        IndentedJson.row(
+        IndentedJson.writeArrayOnOneLine(
                 json,
                 row -> {
                     for (String word : words) {
@@ -198,7 +198,7 @@ public final class StorageText {
         json.name("dataMode").value(ext4.dataMode().orElse("unknown"));
         json.name("fastCommit").value(ext4.fastCommit().name().toLowerCase(Locale.ROOT));
         json.name("fastCommitEvidence").value(ext4.fastCommitEvidence());
-        words(json, "features", ext4.features());
+        writeStringArray(json, "features", ext4.features());
         json.endObject();
     }
 

@@ -63,7 +63,9 @@ final class TimeChart {
                             x,
                             group.stream().mapToDouble(Cell.Point::maxNanos).max().orElseThrow()));
         }
-        String name = cell.path().label() + (cell.path() == WritePath.FALLOCATE ? " (etcd)" : "");
-        return new LineChart.Line(name, PathStyle.of(cell.path()), medians, slowest);
+        String name =
+                cell.writePath().label()
+                        + (cell.writePath() == WritePath.FALLOCATE ? " (etcd)" : "");
+        return new LineChart.Line(name, PathStyle.of(cell.writePath()), medians, slowest);
     }
 }

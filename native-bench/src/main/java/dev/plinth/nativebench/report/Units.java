@@ -14,12 +14,12 @@ final class Units {
             return nanos + " ns";
         }
         if (nanos < 1_000_000) {
-            return significant(nanos / 1e3) + " µs";
+            return threeDigits(nanos / 1e3) + " µs";
         }
         if (nanos < 1_000_000_000) {
-            return significant(nanos / 1e6) + " ms";
+            return threeDigits(nanos / 1e6) + " ms";
         }
-        return significant(nanos / 1e9) + " s";
+        return threeDigits(nanos / 1e9) + " s";
     }
 
     /** Formats a round time, such as the tick of an axis: "2 ms" instead of "2.00 ms". */
@@ -27,7 +27,7 @@ final class Units {
         return time(Math.round(nanos)).replaceFirst("\\.0+ ", " ");
     }
 
-    private static String significant(double value) {
+    private static String threeDigits(double value) {
         String form = value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f";
         return String.format(Locale.ROOT, form, value);
     }

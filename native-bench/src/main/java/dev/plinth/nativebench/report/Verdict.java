@@ -12,13 +12,16 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * The conclusion of {@code plinth disk bench}: how well a disk suits a member's log.
+ * The conclusion of {@code plinth disk bench}: how well a disk suits a member's log. {@link #of}
+ * derives it from the storage check and the measured {@link Cell}s. A cell has the latencies of one
+ * write method ({@link WritePath}) under one load.
  *
- * @param judged figures of the write method that Plinth would use here; empty if none was measured
+ * @param gradedCell figures of the write method that Plinth would use here; empty if none was
+ *     measured
  * @param reason the figures that determined the grade, and a recommendation
  * @param advice other conclusions from the figures
  */
-public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<String> advice) {
+public record Verdict(Grade grade, Optional<Cell> gradedCell, String reason, List<String> advice) {
     /** No device with a volatile cache can write and flush faster than this. */
     private static final long PLAUSIBLE_FLUSH_NANOS_MIN = 20_000;
 
@@ -39,21 +42,23 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
     }
 
     public static Verdict of(BenchResult result) {
-        DiskLoad base = result.baseLoad();
-        Optional<Cell> judged =
-                PREFERRED.stream().flatMap(path -> result.cell(path, base).stream()).findFirst();
-        if (judged.isEmpty()) {
+        DiskLoad baseLoad = result.baseLoad();
+        Optional<Cell> gradedCell =
+                PREFERRED.stream()
+                        .flatMap(path -> result.cell(path, baseLoad).stream())
+                        .findFirst();
+        if (gradedCell.isEmpty()) {
             return new Verdict(
-                    Grade.UNUSABLE, judged, "no durable write method was measured", List.of());
+                    Grade.UNUSABLE, gradedCell, "no durable write method was measured", List.of());
         }
-        Cell cell = judged.get();
+        Cell cell = gradedCell.get();
         Optional<Cell> withSecondWriter = withSecondWriter(result, cell, Interference.DATABASE);
         Grade grade = grade(result, cell, withSecondWriter);
         return new Verdict(
                 grade,
-                judged,
+                gradedCell,
                 reason(grade, cell, withSecondWriter),
-                new Hints(result, base, cell).collect());
+                new Adviser(result, baseLoad, cell).collect());
     }
 
     /**
@@ -63,7 +68,7 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
     private static Optional<Cell> withSecondWriter(
             BenchResult result, Cell cell, Interference kind) {
         DiskLoad load = cell.load();
-        return result.cell(cell.path(), new DiskLoad(load.sizeBytes(), load.depth(), kind));
+        return result.cell(cell.writePath(), new DiskLoad(load.sizeBytes(), load.depth(), kind));
     }
 
     private static Grade grade(BenchResult result, Cell cell, Optional<Cell> withSecondWriter) {
@@ -73,14 +78,14 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
         }
         boolean volatileCache =
                 result.storage().facts().writeCache() == BlockDevice.WriteCache.VOLATILE;
-        if (volatileCache && cell.percentile(50) < PLAUSIBLE_FLUSH_NANOS_MIN) {
+        if (volatileCache && cell.percentileNanos(50) < PLAUSIBLE_FLUSH_NANOS_MIN) {
             return Grade.SUSPICIOUS;
         }
-        long p99 = cell.percentile(99);
+        long p99 = cell.percentileNanos(99);
         // If there was no second writer, use the figure without one.
-        long p99WithSecondWriter = withSecondWriter.map(b -> b.percentile(99)).orElse(p99);
+        long p99WithSecondWriter = withSecondWriter.map(b -> b.percentileNanos(99)).orElse(p99);
         for (Grade grade : Grade.values()) {
-            if (grade.meets(cell.percentile(50), p99, p99WithSecondWriter)) {
+            if (grade.isMetBy(cell.percentileNanos(50), p99, p99WithSecondWriter)) {
                 return grade;
             }
         }
@@ -92,31 +97,32 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                 "A %s commit takes %s (median) and %s (99th percentile) with %s"
                         .formatted(
                                 Units.bytes(cell.load().sizeBytes()),
-                                Units.time(cell.percentile(50)),
-                                Units.time(cell.percentile(99)),
-                                cell.path().label());
+                                Units.time(cell.percentileNanos(50)),
+                                Units.time(cell.percentileNanos(99)),
+                                cell.writePath().label());
         String secondWriterFigure =
                 withSecondWriter
-                        .map(b ->
+                        .map(secondWriterCell ->
                                 ", %s (99th) with a second writer"
-                                        .formatted(Units.time(b.percentile(99))))
+                                        .formatted(
+                                                Units.time(secondWriterCell.percentileNanos(99))))
                         .orElse("");
-        return figures + secondWriterFigure + ". " + grade.use();
+        return figures + secondWriterFigure + ". " + grade.recommendation();
     }
 
     /** Derives advice from the figures. */
-    private static final class Hints {
+    private static final class Adviser {
         private static final long WRITES_MIN = 1_000;
 
         private final BenchResult result;
-        private final DiskLoad base;
-        private final Cell judged;
+        private final DiskLoad baseLoad;
+        private final Cell gradedCell;
         private final List<String> hints = new ArrayList<>();
 
-        Hints(BenchResult result, DiskLoad base, Cell judged) {
+        Adviser(BenchResult result, DiskLoad baseLoad, Cell gradedCell) {
             this.result = result;
-            this.base = base;
-            this.judged = judged;
+            this.baseLoad = baseLoad;
+            this.gradedCell = gradedCell;
         }
 
         List<String> collect() {
@@ -141,24 +147,25 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                                         + " machine before you judge the disk.",
                                 result.processorsBusyShare() * 100));
             }
-            if (judged.count() < WRITES_MIN) {
+            if (gradedCell.count() < WRITES_MIN) {
                 hints.add(
                         String.format(
                                 Locale.ROOT,
                                 "Only %,d writes for the verdict: use more --seconds.",
-                                judged.count()));
+                                gradedCell.count()));
             }
         }
 
-        /** The median latency of a write method, divided by that of the judged one. */
-        private Optional<Double> ratio(WritePath path) {
-            return result.cell(path, base)
-                    .map(cell -> (double) cell.percentile(50) / judged.percentile(50));
+        /** The median latency of a write method, divided by that of the graded one. */
+        private Optional<Double> medianRatio(WritePath path) {
+            return result.cell(path, baseLoad)
+                    .map(cell ->
+                            (double) cell.percentileNanos(50) / gradedCell.percentileNanos(50));
         }
 
-        /** Compares the judged method with writes to a file that is allocated but not zeroed. */
+        /** Compares the graded method with writes to a file that is allocated but not zeroed. */
         private void adviseOnZeroFill() {
-            ratio(WritePath.FALLOCATE)
+            medianRatio(WritePath.FALLOCATE)
                     .ifPresent(ratio -> {
                         if (ratio > 1.2) {
                             hints.add(
@@ -177,11 +184,12 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                     });
         }
 
-        /** Compares the judged method with writes without a sync, and with writes without Java. */
+        /** Compares the graded method with writes without a sync, and with writes without Java. */
         private void adviseOnLowerBounds() {
-            result.cell(WritePath.NO_SYNC, base)
+            result.cell(WritePath.NO_SYNC, baseLoad)
                     .ifPresent(cell -> {
-                        double share = (double) cell.percentile(50) / judged.percentile(50);
+                        double share =
+                                (double) cell.percentileNanos(50) / gradedCell.percentileNanos(50);
                         boolean volatileCache =
                                 result.storage().facts().writeCache()
                                         == BlockDevice.WriteCache.VOLATILE;
@@ -193,7 +201,7 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                                             + " protection, or something ignores flushes."));
                         }
                     });
-            ratio(WritePath.NATIVE_LOOP)
+            medianRatio(WritePath.NATIVE_LOOP)
                     .ifPresent(ratio ->
                             hints.add(
                                     String.format(
@@ -205,13 +213,13 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
         }
 
         private void adviseOnEtcdMethod() {
-            result.cell(WritePath.FALLOCATE, base)
+            result.cell(WritePath.FALLOCATE, baseLoad)
                     .ifPresent(cell ->
                             hints.add(
                                     ("etcd's write method has a 99th percentile of %s"
                                                     + " here; etcd asks for less than 10"
                                                     + " ms.")
-                                            .formatted(Units.time(cell.percentile(99)))));
+                                            .formatted(Units.time(cell.percentileNanos(99)))));
         }
 
         private void adviseOnSecondWriters() {
@@ -219,10 +227,11 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                 Optional<Cell> withSecondWriter =
                         kind == Interference.NONE
                                 ? Optional.empty()
-                                : Verdict.withSecondWriter(result, judged, kind);
+                                : Verdict.withSecondWriter(result, gradedCell, kind);
                 withSecondWriter.ifPresent(cell -> {
-                    double times = (double) cell.percentile(99) / judged.percentile(99);
-                    if (times > 3) {
+                    double ratio =
+                            (double) cell.percentileNanos(99) / gradedCell.percentileNanos(99);
+                    if (ratio > 3) {
                         hints.add(
                                 String.format(
                                         Locale.ROOT,
@@ -230,14 +239,15 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                                                 + " times as high: put the log on its own"
                                                 + " device.",
                                         kind.label(),
-                                        times));
+                                        ratio));
                     }
                 });
             }
         }
 
         private void adviseOnTailLatency() {
-            if (judged.supports(99.9) && judged.percentile(99.9) > 100 * judged.percentile(50)) {
+            if (gradedCell.hasEnoughWritesFor(99.9)
+                    && gradedCell.percentileNanos(99.9) > 100 * gradedCell.percentileNanos(50)) {
                 hints.add(
                         "The slowest of a thousand commits takes more than 100 times the median:"
                                 + " garbage collection of a consumer SSD, a throttled cloud volume,"

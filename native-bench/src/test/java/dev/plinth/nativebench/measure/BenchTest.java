@@ -59,9 +59,9 @@ class BenchTest {
         assertThat(result.loads()).hasSize(4);
         for (DiskLoad load : result.loads()) {
             for (Cell cell : result.cells(load)) {
-                assertThat(cell.count()).as("%s %s", cell.path(), load).isPositive();
+                assertThat(cell.count()).as("%s %s", cell.writePath(), load).isPositive();
                 assertThat(cell.points()).isNotEmpty();
-                assertThat(cell.percentile(50)).isPositive();
+                assertThat(cell.percentileNanos(50)).isPositive();
             }
         }
         assertThat(result.cell(WritePath.FALLOCATE, result.baseLoad())).isPresent();

@@ -30,12 +30,16 @@ class NativeLoopTest {
     @Test
     void timesEachCall() throws PosixException {
         try (NativeLoop loop = new NativeLoop(100)) {
-            long[] nanos = loop.run(NativeLoop.Call.plain(SYS_GETPPID), 100, directory);
+            long[] nanos =
+                    loop.measureEachCall(
+                            NativeLoop.Call.withoutArguments(SYS_GETPPID), 100, directory);
             assertThat(nanos).hasSize(100);
             for (long one : nanos) {
                 assertThat(one).isPositive();
             }
-            assertThat(loop.runTotal(NativeLoop.Call.plain(SYS_GETPPID), 100, directory))
+            assertThat(
+                            loop.measureTotalNanos(
+                                    NativeLoop.Call.withoutArguments(SYS_GETPPID), 100, directory))
                     .isPositive();
         }
     }
@@ -50,7 +54,7 @@ class NativeLoopTest {
             NativeLoop.Call call =
                     new NativeLoop.Call(
                             SYS_PWRITE64, descriptor.descriptor(), bytes.address(), 2, 1, 3, 0, 0);
-            loop.run(call, 3, file);
+            loop.measureEachCall(call, 3, file);
         }
         assertThat(Files.readAllBytes(file)).containsExactly(0, 'a', 'b', 0, 'a', 'b', 0, 'a', 'b');
     }
@@ -59,11 +63,11 @@ class NativeLoopTest {
     void stopsAtTheFirstError() {
         try (NativeLoop loop = new NativeLoop(8)) {
             NativeLoop.Call call = new NativeLoop.Call(SYS_PWRITE64, -1, 0, 0, 0, 0, 0, 0);
-            assertThatThrownBy(() -> loop.run(call, 3, directory))
+            assertThatThrownBy(() -> loop.measureEachCall(call, 3, directory))
                     .isInstanceOfSatisfying(
                             PosixException.class,
                             e -> assertThat(e.errno()).isEqualTo(Errno.EBADF));
-            assertThatThrownBy(() -> loop.run(call, 9, directory))
+            assertThatThrownBy(() -> loop.measureEachCall(call, 9, directory))
                     .isInstanceOf(IllegalArgumentException.class);
         }
     }

@@ -41,7 +41,7 @@ public final class SyntheticResults {
             if (slow > 0) {
                 latency.recordValueWithCount(p99Micros * 1000, slow);
             }
-            cell.add(slice * 300_000_000L, 40_000_000, latency);
+            cell.addSlice(slice * 300_000_000L, 40_000_000, latency);
         }
         cells.add(cell);
         return this;

@@ -71,7 +71,7 @@ class ReportsTest {
                 IndentedJson.of(json -> {
                     json.beginObject().name("a\"\\").value("line\nend\u0001");
                     json.name("row");
-                    IndentedJson.row(
+                    IndentedJson.writeArrayOnOneLine(
                             json,
                             row -> row.value(1).value(2.5).beginArray().value(true).endArray());
                     json.name("empty").beginArray().endArray();

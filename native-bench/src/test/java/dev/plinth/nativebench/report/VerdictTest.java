@@ -70,7 +70,8 @@ class VerdictTest {
                                 .cell(WritePath.BUFFERED_DSYNC, ALONE, 300, 900)
                                 .cell(WritePath.NO_SYNC, ALONE, 30, 90)
                                 .result());
-        assertThat(verdict.judged().orElseThrow().path()).isEqualTo(WritePath.BUFFERED_DSYNC);
+        assertThat(verdict.gradedCell().orElseThrow().writePath())
+                .isEqualTo(WritePath.BUFFERED_DSYNC);
         assertThat(verdict.reason()).contains("300 µs (median)").contains("buffered-dsync");
     }
 
@@ -112,6 +113,6 @@ class VerdictTest {
         Verdict verdict =
                 Verdict.of(new SyntheticResults().cell(WritePath.NO_SYNC, ALONE, 1, 2).result());
         assertThat(verdict.grade()).isEqualTo(Grade.UNUSABLE);
-        assertThat(verdict.judged()).isEmpty();
+        assertThat(verdict.gradedCell()).isEmpty();
     }
 }

@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes the findings of a consistency check to its caller, and tracks the path of pages from the
- * root to the current position, which findings print.
+ * Passes the findings of a consistency check to its caller. It also tracks the path from the root
+ * page to the current page, for the texts of the findings.
  */
 final class CheckReport {
     private final Consumer<Finding> findings;
@@ -29,8 +29,7 @@ final class CheckReport {
         path.removeLast();
     }
 
-    /** Whether the page is on the current path. */
-    boolean isWithin(long page) {
+    boolean isOnPath(long page) {
         return path.contains(page);
     }
 
@@ -43,7 +42,7 @@ final class CheckReport {
     }
 
     /** The current path in bbolt's format, such as {@code [3 7 12]}. */
-    String stack() {
+    String formatPath() {
         StringBuilder text = new StringBuilder("[");
         for (long page : path) {
             text.append(text.length() > 1 ? " " : "").append(page);
@@ -52,7 +51,7 @@ final class CheckReport {
     }
 
     /** Formats a key for a finding. Null becomes the empty text. */
-    String key(byte @Nullable [] key) {
+    String formatKey(byte @Nullable [] key) {
         if (key == null) {
             return "";
         }

@@ -29,7 +29,7 @@ import java.util.function.Consumer;
 public final class ConsistencyChecker {
     private final Pages pages;
     private final Meta meta;
-    private final MemorySegment map;
+    private final MemorySegment mapping;
     private final long[] freePages;
     private final CheckOptions options;
     private final PageBits freed;
@@ -39,12 +39,12 @@ public final class ConsistencyChecker {
     private final PageBits runStarts;
 
     /** Overflow pages that have been reported as belonging to more than one run. */
-    private final PageBits shared;
+    private final PageBits reportedOverlaps;
 
     private final PageBits unreadable;
 
     /** Pages that have been searched for nested buckets. */
-    private final PageBits collected;
+    private final PageBits searchedForBuckets;
 
     private final CheckReport report;
     private final KeyOrderCheck keyOrder;
@@ -64,15 +64,15 @@ public final class ConsistencyChecker {
             Consumer<Finding> findings) {
         this.pages = pages;
         this.meta = meta;
-        this.map = pages.map();
+        this.mapping = pages.map();
         this.freePages = freePages;
         this.options = options;
         this.freed = new PageBits(pages.readableEnd());
         this.reached = new PageBits(pages.readableEnd());
         this.runStarts = new PageBits(pages.readableEnd());
-        this.shared = new PageBits(pages.readableEnd());
+        this.reportedOverlaps = new PageBits(pages.readableEnd());
         this.unreadable = new PageBits(pages.readableEnd());
-        this.collected = new PageBits(pages.readableEnd());
+        this.searchedForBuckets = new PageBits(pages.readableEnd());
         this.report = new CheckReport(findings, options.printableKeys());
         this.keyOrder = new KeyOrderCheck(pages, report, unreadable);
     }
@@ -115,8 +115,8 @@ public final class ConsistencyChecker {
                                 Long.toUnsignedString(page),
                                 meta.highWaterMark()));
             } else if (!freed.add(page) && i > 0 && freePages[i - 1] == page) {
-                // add also returns false for a page after the end of the file. Comparing with the
-                // previous id tells a real duplicate from that.
+                // freed.add also returns false for a page after the end of the file. So only an id
+                // that equals the previous one is a duplicate.
                 report.add(
                         Kind.FREED_TWICE,
                         page,
@@ -133,7 +133,7 @@ public final class ConsistencyChecker {
         }
         if (meta.isFreelistPersisted()) {
             try {
-                long offset = pages.validateRun(meta.freelist());
+                long offset = pages.validateRunHeader(meta.freelist());
                 for (long i = 0; i < pages.runLength(offset); i++) {
                     reached.add(meta.freelist() + i);
                 }
@@ -168,15 +168,15 @@ public final class ConsistencyChecker {
     // ---------------------------------------------------------------- buckets
 
     private void checkBucket(long root, int depth) {
-        if (depth > Pages.PATH_MAX) {
+        if (depth > Pages.NESTED_DEPTH_MAX) {
             reportUnreadable(pages.corrupted(root, "buckets nested too deep"));
             return;
         }
         markTree(root);
-        if (collected.contains(root)) {
+        if (searchedForBuckets.contains(root)) {
             return; // checked before; markTree has reported the second reference
         }
-        keyOrder.check(root, /* minClosed= */ null, /* maxOpen= */ null);
+        keyOrder.check(root, /* minInclusive= */ null, /* maxExclusive= */ null);
         List<Long> roots = new ArrayList<>();
         collectBuckets(root, roots, /* depth= */ 0);
         for (long child : roots) {
@@ -191,16 +191,16 @@ public final class ConsistencyChecker {
         if (unreadable.contains(page) || depth > Pages.DEPTH_MAX || !checkReadable(page)) {
             return;
         }
-        if (!collected.add(page)) {
+        if (!searchedForBuckets.add(page)) {
             return;
         }
         long offset = page * pages.pageSize();
-        int count = PageHeader.count(map, offset);
-        switch (PageHeader.flags(map, offset)) {
+        int count = PageHeader.count(mapping, offset);
+        switch (PageHeader.flags(mapping, offset)) {
             case PageHeader.BRANCH -> {
                 for (int i = 0; i < count; i++) {
-                    long child = BranchPage.child(map, BranchPage.element(offset, i));
-                    if (!report.isWithin(child)) {
+                    long child = BranchPage.child(mapping, BranchPage.element(offset, i));
+                    if (!report.isOnPath(child)) {
                         report.enter(page);
                         collectBuckets(child, roots, depth + 1);
                         report.leave();
@@ -210,7 +210,7 @@ public final class ConsistencyChecker {
             case PageHeader.LEAF -> {
                 for (int i = 0; i < count; i++) {
                     long element = LeafPage.element(offset, i);
-                    if (LeafPage.isBucket(map, element)) {
+                    if (LeafPage.isBucket(mapping, element)) {
                         collectBucket(page, element, roots);
                     }
                 }
@@ -223,18 +223,20 @@ public final class ConsistencyChecker {
      * Adds a bucket's root page to {@code roots}, or validates the bucket if it is stored inline.
      */
     private void collectBucket(long page, long element, List<Long> roots) {
-        int valueSize = LeafPage.valueSize(map, element);
-        long value = LeafPage.valueOffset(map, element);
+        int valueSize = LeafPage.valueSize(mapping, element);
+        long valueOffset = LeafPage.valueOffset(mapping, element);
         try {
             if (valueSize < BucketHeader.SIZE) {
                 throw pages.corrupted(page, "bucket value is shorter than its header");
             }
-            long root = BucketHeader.root(map, value);
+            long root = BucketHeader.root(mapping, valueOffset);
             if (root != 0) {
                 roots.add(root);
             } else {
                 pages.validateInline(
-                        page, value + BucketHeader.SIZE, (long) valueSize - BucketHeader.SIZE);
+                        page,
+                        valueOffset + BucketHeader.SIZE,
+                        (long) valueSize - BucketHeader.SIZE);
             }
         } catch (Corrupted e) {
             reportUnreadable(e);
@@ -265,7 +267,7 @@ public final class ConsistencyChecker {
         long offset = page * pages.pageSize();
         report.enter(page);
         boolean isNew = markRun(page, pages.runLength(offset));
-        int flags = PageHeader.flags(map, offset);
+        int flags = PageHeader.flags(mapping, offset);
         if (freed.contains(page)) {
             report.add(
                     Kind.REACHABLE_FREED,
@@ -280,20 +282,21 @@ public final class ConsistencyChecker {
                             "page %d: invalid type: %s (stack: %s)",
                             page,
                             PageHeader.typeName(flags),
-                            report.stack()));
+                            report.formatPath()));
         }
         if (flags == PageHeader.BRANCH && isNew) {
-            int count = PageHeader.count(map, offset);
+            int count = PageHeader.count(mapping, offset);
             for (int i = 0; i < count; i++) {
-                markTree(BranchPage.child(map, BranchPage.element(offset, i)));
+                markTree(BranchPage.child(mapping, BranchPage.element(offset, i)));
             }
         }
         report.leave();
     }
 
     /**
-     * Marks a run as reached. Returns false if it was reached before. A run that only overlaps with
-     * others is new: nothing is known about the pages below it.
+     * Marks a run as reached. Returns false if a run with the same first page was reached before. A
+     * run that only overlaps with others counts as new, because the tree below it is still
+     * unchecked.
      */
     private boolean markRun(long first, long length) {
         if (!runStarts.add(first)) {
@@ -302,7 +305,7 @@ public final class ConsistencyChecker {
         }
         for (long page = first; page < first + length; page++) {
             if (!reached.add(page)) {
-                if (page > first && !shared.add(page)) {
+                if (page > first && !reportedOverlaps.add(page)) {
                     continue; // reported before; many long runs can overlap
                 }
                 reportReferencedTwice(page);
@@ -325,7 +328,7 @@ public final class ConsistencyChecker {
                         Locale.ROOT,
                         "page %d: multiple references (stack: %s)",
                         page,
-                        report.stack()));
+                        report.formatPath()));
     }
 
     /** Whether the page is readable. If not, reports it once. */
@@ -334,9 +337,10 @@ public final class ConsistencyChecker {
             return false;
         }
         try {
-            long offset = pages.validateRun(page);
-            int flags = PageHeader.flags(map, offset);
+            long offset = pages.validateRunHeader(page);
+            int flags = PageHeader.flags(mapping, offset);
             switch (flags) {
+                // locate validates the page's elements.
                 case PageHeader.BRANCH, PageHeader.LEAF -> pages.locate(page);
                 case PageHeader.META, PageHeader.FREELIST -> {}
                 default ->

@@ -11,20 +11,20 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the key order in buckets. Within a page, keys must ascend. They must not be below the key
- * under which the parent lists the page, and must be below the parent's next key. It skips branches
- * that were checked before. The texts of its findings are bbolt's, including their odd grammar.
+ * Checks the key order in buckets. Within a page, keys must ascend. They must be at least the
+ * parent's key for this page, and less than the parent's next key. Branches that were checked
+ * before are skipped. The texts of the findings are bbolt's, including their odd grammar.
  */
 final class KeyOrderCheck {
     private final Pages pages;
-    private final MemorySegment map;
+    private final MemorySegment mappedFile;
     private final CheckReport report;
     private final PageBits unreadable;
     private final PageBits seenBranches;
 
     KeyOrderCheck(Pages pages, CheckReport report, PageBits unreadable) {
         this.pages = pages;
-        this.map = pages.map();
+        this.mappedFile = pages.map();
         this.report = report;
         this.unreadable = unreadable;
         this.seenBranches = new PageBits(pages.readableEnd());
@@ -33,26 +33,29 @@ final class KeyOrderCheck {
     /**
      * Checks a subtree.
      *
-     * @param minClosed smallest allowed key; null for no limit
-     * @param maxOpen all keys must be smaller than this one; null for no limit
+     * @param minInclusive smallest allowed key; null for no limit
+     * @param maxExclusive all keys must be smaller than this one; null for no limit
      * @return its last key; null if it has none or it is unreadable
      */
-    byte @Nullable [] check(long page, byte @Nullable [] minClosed, byte @Nullable [] maxOpen) {
+    byte @Nullable [] check(
+            long page, byte @Nullable [] minInclusive, byte @Nullable [] maxExclusive) {
         if (page < 0
                 || page >= pages.readableEnd()
                 || unreadable.contains(page)
-                || report.isWithin(page)
+                || report.isOnPath(page)
                 || report.depth() > Pages.DEPTH_MAX) {
             return null;
         }
         report.enter(page);
         try {
             long offset = page * pages.pageSize();
-            int flags = PageHeader.flags(map, offset);
+            int flags = PageHeader.flags(mappedFile, offset);
             return switch (flags) {
                 case PageHeader.BRANCH ->
-                        seenBranches.add(page) ? checkBranch(offset, minClosed, maxOpen) : null;
-                case PageHeader.LEAF -> checkLeaf(page, offset, minClosed, maxOpen);
+                        seenBranches.add(page)
+                                ? checkBranch(offset, minInclusive, maxExclusive)
+                                : null;
+                case PageHeader.LEAF -> checkLeaf(page, offset, minInclusive, maxExclusive);
                 default -> {
                     report.add(
                             Finding.Kind.WRONG_TYPE,
@@ -71,17 +74,18 @@ final class KeyOrderCheck {
     }
 
     private byte @Nullable [] checkBranch(
-            long offset, byte @Nullable [] minClosed, byte @Nullable [] maxOpen) {
-        byte[] runningMin = minClosed;
+            long offset, byte @Nullable [] minInclusive, byte @Nullable [] maxExclusive) {
+        byte[] runningMin = minInclusive;
         byte[] largest = null;
-        int count = PageHeader.count(map, offset);
+        int count = PageHeader.count(mappedFile, offset);
         for (int i = 0; i < count; i++) {
             long element = BranchPage.element(offset, i);
             byte[] key = branchKey(element);
-            long child = BranchPage.child(map, element);
+            long child = BranchPage.child(mappedFile, element);
             // As in bbolt, a finding about a branch's key names the child's page.
-            checkKey(child, "branch", i, key, runningMin, maxOpen);
-            byte[] max = i < count - 1 ? branchKey(BranchPage.element(offset, i + 1)) : maxOpen;
+            checkKey(child, "branch", i, key, runningMin, maxExclusive);
+            byte[] max =
+                    i < count - 1 ? branchKey(BranchPage.element(offset, i + 1)) : maxExclusive;
             largest = check(child, key, max);
             runningMin = largest;
         }
@@ -90,22 +94,27 @@ final class KeyOrderCheck {
 
     private byte[] branchKey(long branchElement) {
         return Bytes.copy(
-                map,
-                BranchPage.keyOffset(map, branchElement),
-                BranchPage.keySize(map, branchElement));
+                mappedFile,
+                BranchPage.keyOffset(mappedFile, branchElement),
+                BranchPage.keySize(mappedFile, branchElement));
     }
 
     private byte @Nullable [] checkLeaf(
-            long page, long offset, byte @Nullable [] minClosed, byte @Nullable [] maxOpen) {
-        byte[] previous = minClosed;
+            long page,
+            long offset,
+            byte @Nullable [] minInclusive,
+            byte @Nullable [] maxExclusive) {
+        byte[] previous = minInclusive;
         byte[] last = null;
-        int count = PageHeader.count(map, offset);
+        int count = PageHeader.count(mappedFile, offset);
         for (int i = 0; i < count; i++) {
             long element = LeafPage.element(offset, i);
             last =
                     Bytes.copy(
-                            map, LeafPage.keyOffset(map, element), LeafPage.keySize(map, element));
-            checkKey(page, "leaf", i, last, previous, maxOpen);
+                            mappedFile,
+                            LeafPage.keyOffset(mappedFile, element),
+                            LeafPage.keySize(mappedFile, element));
+            checkKey(page, "leaf", i, last, previous, maxExclusive);
             previous = last;
         }
         return last;
@@ -122,54 +131,54 @@ final class KeyOrderCheck {
             int index,
             byte[] key,
             byte @Nullable [] previous,
-            byte @Nullable [] maxOpen) {
+            byte @Nullable [] maxExclusive) {
         int order = previous == null ? -1 : Arrays.compareUnsigned(previous, key);
         if (index == 0 && order > 0) {
-            add(
+            reportKeyOrder(
                     page,
                     String.format(
                             Locale.ROOT,
                             "the first key[%d]=(hex)%s on %s page(%d) needs to be >= the key in"
                                     + " the ancestor (%s). Stack: %s",
                             index,
-                            report.key(key),
+                            report.formatKey(key),
                             type,
                             page,
-                            report.key(previous),
-                            report.stack()));
+                            report.formatKey(previous),
+                            report.formatPath()));
         } else if (index > 0 && order >= 0) {
-            add(
+            reportKeyOrder(
                     page,
                     String.format(
                             Locale.ROOT,
                             "key[%d]=(hex)%s on %s page(%d) needs to be > (found %s) than previous"
                                     + " element (hex)%s. Stack: %s",
                             index,
-                            report.key(key),
+                            report.formatKey(key),
                             type,
                             page,
                             order > 0 ? "<" : "=",
-                            report.key(previous),
-                            report.stack()));
+                            report.formatKey(previous),
+                            report.formatPath()));
         }
-        if (maxOpen != null && Arrays.compareUnsigned(key, maxOpen) >= 0) {
+        if (maxExclusive != null && Arrays.compareUnsigned(key, maxExclusive) >= 0) {
             // The text speaks of the ancestor's key, but prints the previous key, as bbolt does.
-            add(
+            reportKeyOrder(
                     page,
                     String.format(
                             Locale.ROOT,
                             "key[%d]=(hex)%s on %s page(%d) needs to be < than key of the next"
                                     + " element in ancestor (hex)%s. Pages stack: %s",
                             index,
-                            report.key(key),
+                            report.formatKey(key),
                             type,
                             page,
-                            report.key(previous),
-                            report.stack()));
+                            report.formatKey(previous),
+                            report.formatPath()));
         }
     }
 
-    private void add(long page, String text) {
+    private void reportKeyOrder(long page, String text) {
         report.add(Finding.Kind.KEY_ORDER, page, text);
     }
 }

@@ -6,13 +6,13 @@ package dev.plinth.pagestore.check;
  */
 final class PageBits {
     /** The number of pages in the file. */
-    private final long pages;
+    private final long pageCount;
 
     private final long[] words;
 
-    PageBits(long pages) {
-        this.pages = pages;
-        words = new long[Math.toIntExact((pages >>> 6) + 1)];
+    PageBits(long pageCount) {
+        this.pageCount = pageCount;
+        words = new long[Math.toIntExact((pageCount >>> 6) + 1)];
     }
 
     boolean contains(long page) {
@@ -29,6 +29,6 @@ final class PageBits {
     }
 
     private boolean isInside(long page) {
-        return Long.compareUnsigned(page, pages) < 0;
+        return Long.compareUnsigned(page, pageCount) < 0;
     }
 }

@@ -86,8 +86,8 @@ public abstract sealed class DatabaseException extends dev.plinth.pagestore.Data
     }
 
     /**
-     * The consistency check that {@code Options.strict} enables found damage in the state to be
-     * committed.
+     * The consistency check before a commit has found damage. {@code Options.strict} enables that
+     * check.
      */
     public static final class Inconsistent
             extends dev.plinth.pagestore.DatabaseException.Inconsistent {

@@ -9,11 +9,13 @@ import java.lang.invoke.VarHandle;
  * as writer-only.
  *
  * <p>A set bit means that this page and its overflow pages were validated, or that this process
- * wrote them. Pages of a visible state never change, so the bit remains correct until the writer
- * reuses the page. The writer then sets or clears it before the new state becomes visible. Readers
- * only set bits. All changes are atomic, so that a reader setting one bit cannot restore a
- * neighbour that the writer has just cleared. When the writer replaces the array with a longer one,
- * a reader's bit may be lost in the old array; the page is then simply checked again.
+ * wrote them. Pages that readers can see never change, so the bit remains correct until the writer
+ * reuses the page. The writer then sets or clears the bit before it publishes the database's new
+ * state.
+ *
+ * <p>Readers only set bits. All changes are atomic, so that a reader setting one bit cannot restore
+ * a neighbouring bit that the writer has just cleared. When the writer replaces the array with a
+ * longer one, a reader's bit may be lost in the old array; the page is then simply checked again.
  */
 public final class CheckedPages {
     private static final VarHandle WORD = MethodHandles.arrayElementVarHandle(long[].class);
@@ -24,21 +26,21 @@ public final class CheckedPages {
      */
     private volatile long[] words = new long[16];
 
-    private volatile boolean isUsed;
-    private volatile Runnable onUse = () -> {};
+    private volatile boolean hasPages;
+    private volatile Runnable onFirstAdd = () -> {};
 
     /** Sets a callback that runs, on any thread, when a page is added to the empty set. */
-    public void onUse(Runnable callback) {
-        onUse = callback;
+    public void onFirstAdd(Runnable callback) {
+        onFirstAdd = callback;
     }
 
     /** Whether a page was added since the last {@link #clear}. */
-    public boolean isUsed() {
-        return isUsed;
+    public boolean hasPages() {
+        return hasPages;
     }
 
     /**
-     * Whether the page is already validated. Every page access asks this, so it uses the cheapest
+     * Whether the page is already validated. Every page access asks this, so it uses a cheap opaque
      * read. That is enough, because the writer publishes a state only after it has changed the
      * bits.
      */
@@ -56,9 +58,9 @@ public final class CheckedPages {
         if (page >>> 6 < current.length) {
             WORD.getAndBitwiseOr(current, (int) (page >>> 6), 1L << page);
         }
-        if (!isUsed) {
-            isUsed = true;
-            onUse.run();
+        if (!hasPages) {
+            hasPages = true;
+            onFirstAdd.run();
         }
     }
 
@@ -72,8 +74,9 @@ public final class CheckedPages {
 
     /** Makes every page need a new check. */
     public void clear() {
-        // Before the bits, so that a concurrent add is either cleared or runs the callback.
-        isUsed = false;
+        // Reset the flag before the bits. A concurrent add then either loses its bit, or sets the
+        // flag again and runs the callback.
+        hasPages = false;
         long[] current = words;
         for (int i = 0; i < current.length; i++) {
             WORD.setOpaque(current, i, 0L);

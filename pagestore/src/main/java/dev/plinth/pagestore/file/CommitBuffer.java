@@ -16,8 +16,8 @@ import java.util.zip.CRC32C;
  * and were allocated in that order are also adjacent in memory, and can be written together. The
  * memory consists of <em>chunks</em>, which later commits reuse. Owned by the writer.
  *
- * <p>After {@link #buildIn}, runs that lie within the existing file are built directly in its
- * mapping, and need neither memory here nor a write call.
+ * <p>After {@link #buildInMapping}, runs that lie within the existing file are built directly in
+ * its mapping, and need neither memory here nor a write call.
  */
 public final class CommitBuffer {
     /**
@@ -32,23 +32,24 @@ public final class CommitBuffer {
     private static final int RUN_BITS = 24;
 
     /**
-     * How much to write before telling the device to start on it. {@link #gather} also stops here.
+     * How much to write before telling the device to start on it. Also, {@link #gatherAdjacentRuns}
+     * stops once it has gathered this much.
      */
     private static final long EARLY_WRITEBACK_BYTES = 1 << 20;
 
     /**
      * No write call crosses a file offset that is a multiple of this; see {@link #writeInParts}.
      */
-    private static final long PART_BYTES = UnsyncedRuns.BEHIND_PIECE_BYTES;
+    private static final long WRITE_CALL_BYTES_MAX = UnsyncedPages.WRITE_BEHIND_PIECE_BYTES;
 
     private static final int ALIGNMENT = 4096;
 
     /** In {@link #chunkOf}, marks a run that is built in the file's mapping. */
-    private static final int IN_FILE = -1;
+    private static final int IN_MAPPING = -1;
 
     private final int pageSize;
 
-    /** The mapping that {@link #buildIn} has given; empty if runs are built in chunks. */
+    /** The mapping that {@link #buildInMapping} has given; empty if runs are built in chunks. */
     private MemorySegment mapped = MemorySegment.NULL;
 
     private final List<Chunk> chunks = new ArrayList<>();
@@ -83,15 +84,15 @@ public final class CommitBuffer {
     }
 
     /** Lets this commit build its runs in a {@link WritableMapping}, as far as that reaches. */
-    public void buildIn(MemorySegment file) {
-        mapped = file;
+    public void buildInMapping(MemorySegment mapping) {
+        mapped = mapping;
     }
 
     /** Adds a run. Its content is undefined. */
     public void add(long page, long runLength) {
         long bytes = runLength * pageSize;
-        boolean isInFile = page * pageSize + bytes <= mapped.byteSize();
-        if (!isInFile
+        boolean isInMapping = page * pageSize + bytes <= mapped.byteSize();
+        if (!isInMapping
                 && (currentChunk < 0
                         || usedBytes + bytes > chunks.get(currentChunk).segment.byteSize())) {
             nextChunk(bytes);
@@ -103,11 +104,11 @@ public final class CommitBuffer {
             chunkOf = Arrays.copyOf(chunkOf, runCount * 2);
         }
         firstPages[runCount] = page;
-        offsets[runCount] = isInFile ? 0 : usedBytes;
+        offsets[runCount] = isInMapping ? 0 : usedBytes;
         lengths[runCount] = Math.toIntExact(runLength);
-        chunkOf[runCount] = isInFile ? IN_FILE : currentChunk;
+        chunkOf[runCount] = isInMapping ? IN_MAPPING : currentChunk;
         runCount++;
-        usedBytes += isInFile ? 0 : bytes;
+        usedBytes += isInMapping ? 0 : bytes;
     }
 
     private void nextChunk(long bytes) {
@@ -128,7 +129,7 @@ public final class CommitBuffer {
     }
 
     /** Notes a run that the commit frees. */
-    public void free(long page, long runLength) {
+    public void recordFreed(long page, long runLength) {
         if (freedLength == freed.length) {
             freed = Arrays.copyOf(freed, freedLength * 2);
         }
@@ -142,7 +143,7 @@ public final class CommitBuffer {
     }
 
     /** Stores the checksums of all pages in {@code sums}. No run may be built in the mapping. */
-    void update(PageSums sums) {
+    void storeChecksums(PageSums sums) {
         CRC32C crc = new CRC32C();
         for (int run = 0; run < runCount; run++) {
             MemorySegment bytes = chunks.get(chunkOf[run]).segment;
@@ -151,16 +152,16 @@ public final class CommitBuffer {
     }
 
     /** The memory of the last run added. */
-    public MemorySegment segment() {
+    public MemorySegment lastRunSegment() {
         int run = runCount - 1;
         // Return only the run's part of the mapping, so that no mistake can reach a committed page.
-        return chunkOf[run] == IN_FILE
-                ? mapped.asSlice(firstPages[run] * pageSize, bytes(run))
+        return chunkOf[run] == IN_MAPPING
+                ? mapped.asSlice(firstPages[run] * pageSize, runBytes(run))
                 : chunks.get(currentChunk).segment;
     }
 
-    /** Where the last run added starts in {@link #segment}. */
-    public long offset() {
+    /** Where the last run added starts in {@link #lastRunSegment}. */
+    public long lastRunOffset() {
         return offsets[runCount - 1];
     }
 
@@ -171,7 +172,7 @@ public final class CommitBuffer {
     /**
      * Marks the end of the tree's pages. Runs added from now on belong to the list of free pages.
      */
-    public void treeEnds() {
+    public void markEndOfTree() {
         treeRuns = runCount;
         mapped = MemorySegment.NULL;
     }
@@ -182,7 +183,7 @@ public final class CommitBuffer {
     }
 
     /** First page of a run; runs are numbered in the order of adding. */
-    public long page(int run) {
+    public long firstPageOf(int run) {
         return firstPages[run];
     }
 
@@ -193,11 +194,11 @@ public final class CommitBuffer {
     /**
      * Writes all runs in page order, combining adjacent ones.
      *
-     * @param startEarly tell the device to start writing while more data follows; useful if a sync
-     *     comes next
+     * @param startsWritebackEarly tell the device to start writing while more data follows; useful
+     *     if a sync comes next
      * @return the number of write calls
      */
-    public int writeTo(DiskFile file, boolean startEarly) throws IOException {
+    public int writeTo(DiskFile file, boolean startsWritebackEarly) throws IOException {
         long[] order = bufferedRunsByPage();
         requireNoOverlap(order);
         int calls = 0;
@@ -206,18 +207,20 @@ public final class CommitBuffer {
         long bytesSinceWriteback = 0;
         List<MemorySegment> pieces = new ArrayList<>();
         while (from < order.length) {
-            int to = gather(order, from, pieces);
-            long position = position(order, from);
-            long length = position(order, to - 1) + bytes(run(order, to - 1)) - position;
+            int to = gatherAdjacentRuns(order, from, pieces);
+            long position = fileOffsetAt(order, from);
+            long length = fileOffsetAt(order, to - 1) + runBytes(runAt(order, to - 1)) - position;
             calls +=
-                    position % PART_BYTES + length <= PART_BYTES
+                    position % WRITE_CALL_BYTES_MAX + length <= WRITE_CALL_BYTES_MAX
                             ? write(file, pieces, position)
                             : writeInParts(file, pieces, position);
             bytesSinceWriteback += length;
             pieces.clear();
             from = to;
-            if (startEarly && bytesSinceWriteback >= EARLY_WRITEBACK_BYTES && from < order.length) {
-                long next = position(order, from);
+            if (startsWritebackEarly
+                    && bytesSinceWriteback >= EARLY_WRITEBACK_BYTES
+                    && from < order.length) {
+                long next = fileOffsetAt(order, from);
                 file.startWriteback(writebackEnd, next - writebackEnd);
                 writebackEnd = next;
                 bytesSinceWriteback = 0;
@@ -227,8 +230,8 @@ public final class CommitBuffer {
     }
 
     /**
-     * The runs in chunks, sorted by page. Each element has the run's first page in its high bits,
-     * and the run's number in its low bits.
+     * Returns the runs that are built in chunks, sorted by page. Each element has the run's first
+     * page in its high bits, and the run's number in its low bits.
      */
     private long[] bufferedRunsByPage() {
         long[] order = new long[runCount];
@@ -239,7 +242,7 @@ public final class CommitBuffer {
                     "page %d in run %d cannot be sorted",
                     firstPages[i],
                     i);
-            if (chunkOf[i] != IN_FILE) {
+            if (chunkOf[i] != IN_MAPPING) {
                 order[count++] = firstPages[i] << RUN_BITS | i;
             }
         }
@@ -261,10 +264,10 @@ public final class CommitBuffer {
     }
 
     /**
-     * Writes with calls of at most {@link #PART_BYTES}, and returns their number. Linux may cache
-     * all the bytes of a call as one unit (a folio), and writes a unit back only as a whole. So a
-     * longer call would keep {@link UnsyncedRuns} from writing back small pieces. A later write to
-     * a single page also takes longer the larger its folio is.
+     * Writes with calls of at most {@link #WRITE_CALL_BYTES_MAX}, and returns their number. Linux
+     * may cache all the bytes of a call as one unit (a folio), and writes a unit back only as a
+     * whole. So a longer call would keep {@link UnsyncedPages} from writing back small pieces. A
+     * later write to a single page also takes longer the larger its folio is.
      */
     private static int writeInParts(DiskFile file, List<MemorySegment> pieces, long position)
             throws IOException {
@@ -274,11 +277,14 @@ public final class CommitBuffer {
         long end = position;
         for (MemorySegment piece : pieces) {
             for (long offset = 0; offset < piece.byteSize(); ) {
-                long length = Math.min(piece.byteSize() - offset, PART_BYTES - end % PART_BYTES);
+                long length =
+                        Math.min(
+                                piece.byteSize() - offset,
+                                WRITE_CALL_BYTES_MAX - end % WRITE_CALL_BYTES_MAX);
                 part.add(piece.asSlice(offset, length));
                 offset += length;
                 end += length;
-                if (end % PART_BYTES == 0) {
+                if (end % WRITE_CALL_BYTES_MAX == 0) {
                     calls += write(file, part, start);
                     part.clear();
                     start = end;
@@ -296,7 +302,7 @@ public final class CommitBuffer {
         // Pages 0 and 1 are the meta pages.
         long end = 2;
         for (int i = 0; i < order.length; i++) {
-            int run = run(order, i);
+            int run = runAt(order, i);
             Check.that(firstPages[run] >= end, "a commit would overwrite page %d", firstPages[run]);
             end = firstPages[run] + lengths[run];
         }
@@ -307,42 +313,42 @@ public final class CommitBuffer {
      * order[from]}. Runs that are also adjacent in memory become one piece. Returns the index in
      * {@code order} after the last run.
      */
-    private int gather(long[] order, int from, List<MemorySegment> pieces) {
-        int first = run(order, from);
+    private int gatherAdjacentRuns(long[] order, int from, List<MemorySegment> pieces) {
+        int first = runAt(order, from);
         long start = offsets[first];
-        long end = start + bytes(first);
-        int inChunk = chunkOf[first];
+        long end = start + runBytes(first);
+        int chunkIndex = chunkOf[first];
         long nextPage = firstPages[first] + lengths[first];
         int to = from + 1;
-        long bytes = bytes(first);
+        long bytes = runBytes(first);
         while (to < order.length
-                && firstPages[run(order, to)] == nextPage
+                && firstPages[runAt(order, to)] == nextPage
                 && bytes < EARLY_WRITEBACK_BYTES) {
-            int run = run(order, to);
-            if (chunkOf[run] != inChunk || offsets[run] != end) {
-                pieces.add(chunks.get(inChunk).segment.asSlice(start, end - start));
-                inChunk = chunkOf[run];
+            int run = runAt(order, to);
+            if (chunkOf[run] != chunkIndex || offsets[run] != end) {
+                pieces.add(chunks.get(chunkIndex).segment.asSlice(start, end - start));
+                chunkIndex = chunkOf[run];
                 start = offsets[run];
                 end = start;
             }
-            end += bytes(run);
-            bytes += bytes(run);
+            end += runBytes(run);
+            bytes += runBytes(run);
             nextPage += lengths[run];
             to++;
         }
-        pieces.add(chunks.get(inChunk).segment.asSlice(start, end - start));
+        pieces.add(chunks.get(chunkIndex).segment.asSlice(start, end - start));
         return to;
     }
 
-    private long position(long[] order, int index) {
+    private long fileOffsetAt(long[] order, int index) {
         return (order[index] >>> RUN_BITS) * pageSize;
     }
 
-    private static int run(long[] order, int index) {
+    private static int runAt(long[] order, int index) {
         return (int) (order[index] & (1L << RUN_BITS) - 1);
     }
 
-    private long bytes(int run) {
+    private long runBytes(int run) {
         return (long) lengths[run] * pageSize;
     }
 
@@ -352,7 +358,7 @@ public final class CommitBuffer {
         for (int i = 0; i <= currentChunk && i < chunks.size(); i++) {
             needed += chunks.get(i).segment.byteSize();
         }
-        long limit = retained.after(needed);
+        long limit = retained.updateLimit(needed);
         while (allocatedBytes > limit) {
             release(chunks.removeLast());
         }
@@ -371,7 +377,7 @@ public final class CommitBuffer {
 
     /** Frees all but a small chunk. Call this only between transactions. */
     public void shrink() {
-        while (allocatedBytes > RetainedBytes.QUIET_BYTES) {
+        while (allocatedBytes > RetainedBytes.BYTES_AFTER_SHRINK) {
             release(chunks.removeLast());
         }
     }

@@ -12,16 +12,17 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * The two marks in a meta page. A mark is a hash that identifies the records in a {@link
- * dev.plinth.walio.io.SideFile} beside the database, and so proves that they belong to this state.
+ * dev.plinth.walio.io.SideFile} beside the database, and so proves that they belong to the commit
+ * that wrote this meta page.
  *
  * <p>The marks follow bbolt's fields in the meta page. bbolt ignores these bytes and writes zeros
  * there, so its first commit makes the side files void. Each mark is stored XORed with the checksum
  * of bbolt's fields, so a tool that only edits those fields makes them void too.
  *
- * @param sums the mark of the side file with the pages' checksums
- * @param caller the mark that the database's user has set
+ * @param checksumsMark the mark of the side file with the pages' checksums
+ * @param callerMark the mark that the application has set for a side file of its own
  */
-public record MetaMarks(long sums, long caller) {
+public record MetaMarks(long checksumsMark, long callerMark) {
     public static final MetaMarks NONE = new MetaMarks(SideFile.NO_MARK, SideFile.NO_MARK);
 
     private static final int BYTES = 2 * Long.BYTES;
@@ -31,19 +32,19 @@ public record MetaMarks(long sums, long caller) {
             MemorySegment page = arena.allocate(Meta.SIZE + BYTES, Long.BYTES);
             file.pread(page, position);
             return new MetaMarks(
-                    mixed(page.get(Bytes.LONG, Meta.SIZE), page),
-                    mixed(page.get(Bytes.LONG, Meta.SIZE + Long.BYTES), page));
+                    xorWithChecksum(page.get(Bytes.LONG, Meta.SIZE), page),
+                    xorWithChecksum(page.get(Bytes.LONG, Meta.SIZE + Long.BYTES), page));
         }
     }
 
     /** Adds the marks to a page that already has bbolt's fields. */
     public void write(MemorySegment page) {
-        page.set(Bytes.LONG, Meta.SIZE, mixed(sums, page));
-        page.set(Bytes.LONG, Meta.SIZE + Long.BYTES, mixed(caller, page));
+        page.set(Bytes.LONG, Meta.SIZE, xorWithChecksum(checksumsMark, page));
+        page.set(Bytes.LONG, Meta.SIZE + Long.BYTES, xorWithChecksum(callerMark, page));
     }
 
     /** XORs a mark with the meta page's checksum. The same call encodes and decodes. */
-    private static long mixed(long mark, MemorySegment page) {
+    private static long xorWithChecksum(long mark, MemorySegment page) {
         return mark == SideFile.NO_MARK ? mark : mark ^ Meta.checksum(page, 0);
     }
 

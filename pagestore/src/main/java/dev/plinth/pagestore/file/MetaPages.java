@@ -13,7 +13,8 @@ import java.util.List;
 
 /**
  * The two meta pages at the start of a database file, each of which describes a committed state.
- * The one with the larger transaction id is active if it is valid, otherwise the other one.
+ * The one with the larger transaction id is active if it is valid, otherwise the other one. This
+ * class also finds a file's page size, which is needed to locate the second meta page.
  *
  * @param fields the fields of each page, whether valid or not
  * @param validity the result of validating each page
@@ -22,7 +23,7 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
     private static final int PROBE_BYTES = 4096;
 
     /** The smallest page size, and so the first position where meta page 1 can be. */
-    private static final long PROBE_FIRST = 1024;
+    private static final long PAGE_BYTES_MIN = 1024;
 
     /** How many page sizes to try. Each is twice the one before. */
     private static final int PROBE_STEPS = 15;
@@ -54,12 +55,12 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
     public Meta active(Path path) {
         int index = activeIndex();
         if (index < 0) {
-            throw refusal(path, validity.get(0));
+            throw toException(path, validity.get(0));
         }
         return fields.get(index);
     }
 
-    private static DatabaseException refusal(Path path, Validity validity) {
+    private static DatabaseException toException(Path path, Validity validity) {
         return switch (validity) {
             case VERSION_MISMATCH -> new DatabaseException.VersionMismatch(path);
             case CHECKSUM -> new DatabaseException.ChecksumMismatch(path);
@@ -78,13 +79,13 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
         long fileBytes = file.size();
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment buffer = arena.allocate(PROBE_BYTES, Long.BYTES);
-            boolean readable = file.pread(buffer, 0) == PROBE_BYTES;
-            if (readable && Meta.validate(buffer, 0) == Validity.OK) {
+            boolean hasReadAnyPage = file.pread(buffer, 0) == PROBE_BYTES;
+            if (hasReadAnyPage && Meta.validate(buffer, 0) == Validity.OK) {
                 return checkedPageSize(path, Meta.read(buffer, 0).pageSize());
             }
             for (int i = 0; i < PROBE_STEPS; i++) {
-                long position = PROBE_FIRST << i;
-                if (position >= fileBytes - PROBE_FIRST) {
+                long position = PAGE_BYTES_MIN << i;
+                if (position >= fileBytes - PAGE_BYTES_MIN) {
                     break;
                 }
                 buffer.fill((byte) 0);
@@ -93,12 +94,12 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
                 if (read < PROBE_BYTES && position + read != fileBytes) {
                     continue;
                 }
-                readable = true;
+                hasReadAnyPage = true;
                 if (Meta.validate(buffer, 0) == Validity.OK) {
                     return checkedPageSize(path, Meta.read(buffer, 0).pageSize());
                 }
             }
-            if (!readable) {
+            if (!hasReadAnyPage) {
                 throw new DatabaseException.Invalid(path, Validity.INVALID.text());
             }
             return fallback;

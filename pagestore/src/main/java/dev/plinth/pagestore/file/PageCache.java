@@ -13,9 +13,10 @@ import org.jspecify.annotations.Nullable;
  * the kernel which pages to read and which to drop. Any thread may call it.
  *
  * <p>On a page fault, the kernel reads 128 KiB or more around the page. That warms the cache up
- * quickly, but evicts useful pages once it is full. So we allow it for a limited number of faults.
- * After that, we ask for exactly the pages that we need before we touch them. {@code MADV_RANDOM}
- * would also stop the read-ahead, but newer kernels then no longer notice which pages are in use.
+ * quickly, but evicts useful pages once the cache is full. So we allow this read-ahead for a
+ * limited number of faults. After that, we ask for exactly the pages that we need before we touch
+ * them. {@code MADV_RANDOM} would also stop the read-ahead, but newer kernels then no longer notice
+ * which pages are in use.
  */
 public final class PageCache {
     /**
@@ -27,21 +28,21 @@ public final class PageCache {
     /** The kernel may ignore the rest of a longer request. */
     private static final long REQUEST_BYTES_MAX = 128 << 10;
 
-    /** An estimate of what a fault loads. Most devices are set to less. */
+    /** An estimate of how much a page fault loads. The read-ahead of most devices is smaller. */
     private static final long FAULT_BYTES = 512 << 10;
 
-    /** {@link #recent} is cleared after this many calls of {@link #checksExpired}. */
-    private static final int RECENT_EXPIRIES = 30;
+    /** {@link #recentlyRead} is cleared after this many calls of {@link #onChecksExpired}. */
+    private static final int EXPIRIES_PER_CLEAR = 30;
 
     private final PageFile pageFile;
     private final AtomicLong faults = new AtomicLong();
 
     /**
-     * The first pages of the runs (a page with its overflow pages) that were read lately. They are
-     * probably still cached, so no system call asks about them. {@link CheckedPages} serves as a
-     * plain set here.
+     * The first page of each run (a page with its overflow pages) that was read lately. These pages
+     * are probably still cached, so we save the system call that would check that. {@link
+     * CheckedPages} serves as a plain set here.
      */
-    private final CheckedPages recent = new CheckedPages();
+    private final CheckedPages recentlyRead = new CheckedPages();
 
     private int expiries;
 
@@ -55,19 +56,21 @@ public final class PageCache {
     }
 
     /** Sets the size up to which the file fits into the memory. */
-    public synchronized void limit(LongSupplier bytes) {
+    public synchronized void setLimit(LongSupplier bytes) {
         limitSupplier = bytes;
         fileGrew();
     }
 
-    /** Asks for the limit once the file is large enough, and makes room in {@link #recent}. */
+    /**
+     * Asks for the limit once the file is large enough, and makes room in {@link #recentlyRead}.
+     */
     synchronized void fileGrew() {
         if (limitSupplier != null && pageFile.fileBytes() > SMALL_FILE_BYTES) {
             limitBytes = limitSupplier.getAsLong();
             limitSupplier = null;
         }
-        if (isTooSmall()) {
-            recent.ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
+        if (isFileTooLarge()) {
+            recentlyRead.ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         }
     }
 
@@ -75,34 +78,34 @@ public final class PageCache {
      * Clears the set of recently read pages at every 30th call. The database calls this at regular
      * times, whenever it makes all pages need a new validation.
      */
-    public synchronized void checksExpired() {
-        if (++expiries % RECENT_EXPIRIES == 0) {
-            recent.clear();
+    public synchronized void onChecksExpired() {
+        if (++expiries % EXPIRIES_PER_CLEAR == 0) {
+            recentlyRead.clear();
         }
     }
 
     /** Whether the file is larger than the memory that can cache it. */
-    boolean isTooSmall() {
+    boolean isFileTooLarge() {
         return pageFile.fileBytes() > limitBytes;
     }
 
     /**
-     * Whether a reader should {@link #fetch} the run that begins at a page, or just touch it. It
-     * should fetch a page that is not cached, once the read-ahead of earlier faults may have filled
-     * the cache.
+     * Whether a reader should {@link #fetch} the run that begins at a page, instead of letting a
+     * page fault load it. That is so if the page is not cached, and there have been so many faults
+     * that their read-ahead may have filled the cache.
      */
     boolean needsFetch(long page) {
-        if (!isTooSmall() || recent.contains(page)) {
+        if (!isFileTooLarge() || recentlyRead.contains(page)) {
             return false;
         }
-        recent.add(page);
+        recentlyRead.add(page);
         long offset = page * pageFile.pageSize();
-        return !missing(offset, offset + 1).isEmpty()
+        return !uncachedRanges(offset, offset + 1).isEmpty()
                 && faults.incrementAndGet() > limitBytes / FAULT_BYTES;
     }
 
     /** The parts between two offsets that would have to be read from the device. */
-    List<Mapping.Range> missing(long from, long to) {
+    List<Mapping.Range> uncachedRanges(long from, long to) {
         Mapping mapping = pageFile.mapping();
         long start = Math.max(0, from);
         long end = Math.min(to, Math.min(pageFile.fileBytes(), mapping.segment().byteSize()));

@@ -30,6 +30,9 @@ import java.util.concurrent.atomic.AtomicInteger;
  * An open, locked database file and its mapping. Writes use positioned write calls, so that a full
  * disk causes an error code and not a signal. {@link WritableMapping} is the only exception.
  *
+ * <p>This class also owns the pages' checksums, and tracks which pages are validated and which are
+ * not synced yet.
+ *
  * <p>The mapping never moves while readers use it. It covers more than the file, so new pages
  * appear in it as the file grows. When the file outgrows it, we create a larger mapping and keep
  * the old one until the file is closed. Each mapping is at least twice as large as the one before,
@@ -57,8 +60,8 @@ public final class PageFile implements AutoCloseable {
     private static final int NEW_FILE_PAGES = 4;
 
     // How many zeros to write ahead of commits.
-    private static final long AHEAD_BYTES_MIN = 128 << 10;
-    private static final long AHEAD_BYTES_MAX = 1 << 20;
+    private static final long ZERO_FILL_BYTES_MIN = 128 << 10;
+    private static final long ZERO_FILL_BYTES_MAX = 1 << 20;
     private static final long ZEROS_BYTES = 64 << 10;
     private static final long ZEROS_ALIGNMENT = 4096;
 
@@ -74,25 +77,27 @@ public final class PageFile implements AutoCloseable {
     private final DiskFile file;
     private final Options options;
     private final int pageSize;
-    private final CheckedPages checked = new CheckedPages();
+    private final CheckedPages checkedPages = new CheckedPages();
     private final List<Mapping> mappings = new ArrayList<>();
     private final PageCache cache = new PageCache(this);
-    private final UnsyncedRuns unsynced;
-    private final PageSums sums;
+    private final UnsyncedPages unsynced;
+    private final PageSums checksums;
     private final SavedSums savedSums;
-    private final AtomicInteger syncs = new AtomicInteger();
+    private final AtomicInteger syncCount = new AtomicInteger();
 
     /** Held while pages and their checksums change. */
-    private final Object writing = new Object();
+    private final Object writeLock = new Object();
 
     private volatile Mapping mapping;
     private volatile long fileBytes;
-    private volatile long readsAtExpiry = Mapping.UNKNOWN;
+    private volatile long deviceReadsAtExpiry = Mapping.UNKNOWN;
 
-    /** From here on, the file may have blocks that were never written. This is a lower bound. */
+    /**
+     * All blocks before this offset have been written at least once. Later ones may not have been.
+     */
     private long writtenEnd;
 
-    private long aheadBytes = AHEAD_BYTES_MIN;
+    private long zeroFillBytes = ZERO_FILL_BYTES_MIN;
 
     /** The size that bbolt's mapping would have now. */
     private long bboltMapBytes;
@@ -107,9 +112,9 @@ public final class PageFile implements AutoCloseable {
         this.file = file;
         this.options = options;
         this.pageSize = pageSize;
-        this.unsynced = new UnsyncedRuns(pageSize);
-        this.sums = new PageSums(path, pageSize);
-        this.savedSums = new SavedSums(this, sums);
+        this.unsynced = new UnsyncedPages(pageSize);
+        this.checksums = new PageSums(path, pageSize);
+        this.savedSums = new SavedSums(this, checksums);
         this.fileBytes = file.size();
         this.bboltMapBytes = bboltMapSize(path, Math.max(fileBytes, options.initialMapBytes()));
         this.mapping = file.map(0, bboltMapBytes, options.populate());
@@ -156,7 +161,7 @@ public final class PageFile implements AutoCloseable {
         LockWait wait = options.lockWait();
         try {
             long start = wait.clock().monotonicNanos();
-            boolean noticed = false;
+            boolean hasGivenNotice = false;
             boolean waitsForeverSilently =
                     wait.timeoutNanos() == 0 && wait.noticeAfterNanos() == Long.MAX_VALUE;
             long nextSelfCheck = LockWait.SELF_WAIT_NANOS;
@@ -173,8 +178,8 @@ public final class PageFile implements AutoCloseable {
                     failIfHeldByThisProcess(file, path);
                     nextSelfCheck = elapsed + LockWait.SELF_WAIT_NANOS;
                 }
-                if (!noticed && elapsed >= wait.noticeAfterNanos()) {
-                    noticed = true;
+                if (!hasGivenNotice && elapsed >= wait.noticeAfterNanos()) {
+                    hasGivenNotice = true;
                     wait.notice().run();
                 }
                 wait.pause().nanos(LockWait.RETRY_NANOS);
@@ -211,7 +216,7 @@ public final class PageFile implements AutoCloseable {
                                 path,
                                 options);
                 try {
-                    if (isAt(disk, path, file)) {
+                    if (isFileAtPath(disk, path, file)) {
                         if (file.size() == 0) { // created by another program that got no further
                             writeNewFile(file, options.pageSize());
                         }
@@ -255,7 +260,7 @@ public final class PageFile implements AutoCloseable {
      * Whether the path still names this file. While we waited for its lock, a defragmentation may
      * have put another file in its place. Whatever we wrote to the old one would be lost.
      */
-    private static boolean isAt(Disk disk, Path path, DiskFile file) throws IOException {
+    private static boolean isFileAtPath(Disk disk, Path path, DiskFile file) throws IOException {
         return disk.exists(path) && disk.status(path).isSameFile(file.status());
     }
 
@@ -319,27 +324,30 @@ public final class PageFile implements AutoCloseable {
         return fileBytes;
     }
 
-    public CheckedPages checked() {
-        return checked;
+    public CheckedPages checkedPages() {
+        return checkedPages;
     }
 
     /** Makes every page need a new validation at its next use. Any thread may call this. */
     public void expireChecks() {
         long reads = mapping.deviceReads();
-        checked.clear();
-        readsAtExpiry = reads;
-        cache.checksExpired();
+        checkedPages.clear();
+        deviceReadsAtExpiry = reads;
+        cache.onChecksExpired();
     }
 
     /**
-     * The value of {@link Mapping#deviceReads} at the last {@link #expireChecks}. All page checks
-     * that count now were made after it.
+     * The value of {@link Mapping#deviceReads} at the last {@link #expireChecks}. Every page that
+     * now counts as validated was validated after that moment.
      */
-    public long readsAtExpiry() {
-        return readsAtExpiry;
+    public long deviceReadsAtExpiry() {
+        return deviceReadsAtExpiry;
     }
 
-    /** Whether a page may have come from the device since an earlier {@link #readsAtExpiry}. */
+    /**
+     * Whether a page may have been read from the device since {@link #deviceReadsAtExpiry} returned
+     * {@code readsBefore}.
+     */
     public boolean mayHaveReloaded(long readsBefore) {
         return readsBefore == Mapping.UNKNOWN || readsBefore != mapping.deviceReads();
     }
@@ -348,15 +356,18 @@ public final class PageFile implements AutoCloseable {
         return cache;
     }
 
-    public PageSums sums() {
-        return sums;
+    public PageSums checksums() {
+        return checksums;
     }
 
     public SavedSums savedSums() {
         return savedSums;
     }
 
-    /** The files {@code NAME.KIND.N} beside this one. */
+    /**
+     * Gives access to the side files {@code NAME.KIND.N}, which hold additional data beside the
+     * database file.
+     */
     public SideFile sideFile(String kind, int format) {
         return new SideFile(disk, path.resolveSibling(path.getFileName() + "." + kind), format);
     }
@@ -365,24 +376,24 @@ public final class PageFile implements AutoCloseable {
      * Whether the path still names this file. If another file has replaced it, the side files
      * belong to that one.
      */
-    public boolean hasItsName() throws IOException {
-        return isAt(disk, path, file);
+    public boolean isStillAtPath() throws IOException {
+        return isFileAtPath(disk, path, file);
     }
 
     /**
      * Reads a page while no commit writes, so that even a free page is not seen half-written.
      * Returns whether it matches its checksum. Any thread may call this.
      */
-    public boolean readIntact(long page, MemorySegment target) throws IOException {
-        synchronized (writing) {
+    public boolean readAndVerify(long page, MemorySegment target) throws IOException {
+        synchronized (writeLock) {
             file.pread(target, page * pageSize);
-            return sums.matches(page, target, 0);
+            return checksums.matches(page, target, 0);
         }
     }
 
     /**
      * Reads the whole file into the page cache, in order. That is faster than following the trees.
-     * Replaces the mapping, so call it before anything keeps a page.
+     * This replaces the mapping, so call it before anything holds a reference to a page.
      */
     public void preload() throws IOException {
         long length = mapping.segment().byteSize();
@@ -396,13 +407,15 @@ public final class PageFile implements AutoCloseable {
     }
 
     /**
-     * Makes the existing state durable, in case the process that wrote it had a failed sync. A meta
-     * page is only written after a successful sync of everything it points to. So only the meta
-     * pages are in doubt, and in a new file the two pages after them. If the device has lost the
-     * newest meta page, a power loss brings back the state before it. Until then, we must not
-     * overwrite that state's pages, so this writes the meta pages again.
+     * Makes the existing state durable by writing the file's first pages again, in case the process
+     * that wrote them had a failed sync. If the device lacks the newest meta page, a power loss
+     * would bring back the state before it, whose pages our commits are about to overwrite.
+     *
+     * <p>Only the two meta pages can be missing on the device, because a meta page is written only
+     * after a successful sync of everything it points to. In a new file, the two pages after them
+     * can be missing too.
      */
-    public void makeFoundStateDurable() throws IOException {
+    public void makeOpenedStateDurable() throws IOException {
         if (options.durability() != Durability.NEVER) {
             LostPages.rewrite(file, 0, Math.min(fileBytes, (long) NEW_FILE_PAGES * pageSize));
         }
@@ -416,8 +429,8 @@ public final class PageFile implements AutoCloseable {
                 pageSize,
                 highWaterMark,
                 fileBytes,
-                checked,
-                sums,
+                checkedPages,
+                checksums,
                 cache,
                 options.verifyKeyOrder());
     }
@@ -432,7 +445,7 @@ public final class PageFile implements AutoCloseable {
      * Prepares {@link #growTo}, by computing the size of bbolt's mapping. Throws if pages up to
      * {@code highWaterMark} would exceed the maximum file size.
      */
-    public void reserve(long highWaterMark) {
+    public void prepareGrowth(long highWaterMark) {
         long needed = (highWaterMark + 1) * pageSize; // with the spare page that growTo adds
         if (!hasRoomFor(highWaterMark)) {
             throw new DatabaseException.Full();
@@ -466,12 +479,13 @@ public final class PageFile implements AutoCloseable {
     }
 
     /**
-     * Extends the file, and then the mapping, for a state of this size, for which {@link #reserve}
-     * must have been called. Like bbolt, adds a spare page, unless the file has its maximum size.
+     * Extends the file, and then the mapping, for a state of this size, for which {@link
+     * #prepareGrowth} must have been called. Like bbolt, adds a spare page, unless the file has its
+     * maximum size.
      */
     public void growTo(long highWaterMark) throws IOException {
         long wanted = (highWaterMark + 1) * pageSize;
-        checked.ensureCapacity(highWaterMark);
+        checkedPages.ensureCapacity(highWaterMark);
         cache.fileGrew();
         if (wanted > fileBytes && options.syncGrowth()) {
             long size =
@@ -511,16 +525,18 @@ public final class PageFile implements AutoCloseable {
     /**
      * Truncates the file after the last page that any of its states may use, if that frees enough
      * space. It frees one piece at a time, because the file system frees blocks at a limited rate
-     * and commits have to wait meanwhile. A state never uses pages above its high water mark, so
-     * both meta pages stay valid. The high water mark only falls below pages that no reader uses.
-     * The caller must sync afterwards.
+     * and commits have to wait meanwhile. The caller must sync afterwards.
+     *
+     * <p>Both meta pages stay valid, because a state never uses pages above its high water mark.
+     * Readers are safe too, because the high water mark is never lowered past a page that a reader
+     * uses.
      *
      * @param highWaterMark the largest high water mark among the current state and all states whose
      *     meta page may still be written
-     * @param cutBytesMax size of the largest piece to remove
+     * @param truncateBytesMax size of the largest piece to remove
      * @return whether the file was truncated
      */
-    public boolean shrinkTo(long highWaterMark, long cutBytesMax) throws IOException {
+    public boolean shrinkTo(long highWaterMark, long truncateBytesMax) throws IOException {
         long end = highWaterMark;
         MetaPages metas = readMetas();
         for (int i = 0; i < 2; i++) {
@@ -532,7 +548,7 @@ public final class PageFile implements AutoCloseable {
         if (fileBytes - wanted <= Math.min(options.allocationStepBytes(), fileBytes / 8)) {
             return false;
         }
-        long size = Math.max(wanted, fileBytes - cutBytesMax);
+        long size = Math.max(wanted, fileBytes - truncateBytesMax);
         file.ftruncate(size);
         fileBytes = size;
         writtenEnd = Math.min(writtenEnd, size);
@@ -581,24 +597,24 @@ public final class PageFile implements AutoCloseable {
     public int write(CommitBuffer buffer) throws IOException {
         boolean syncFollows = options.durability() == Durability.EVERY_COMMIT;
         int calls;
-        synchronized (writing) {
-            if (!sums.isEmpty()) {
-                buffer.update(sums);
+        synchronized (writeLock) {
+            if (!checksums.isEmpty()) {
+                buffer.storeChecksums(checksums);
             }
             calls = buffer.writeTo(file, syncFollows);
         }
         long end = 0;
         for (int run = 0; run < buffer.runCount(); run++) {
-            long page = buffer.page(run);
+            long page = buffer.firstPageOf(run);
             int length = buffer.runLength(run);
             end = Math.max(end, page + length);
             if (run < buffer.treeRunCount()) {
-                checked.add(page);
+                checkedPages.add(page);
             } else {
-                checked.remove(page);
+                checkedPages.remove(page);
             }
             for (int i = 1; i < length; i++) {
-                checked.remove(page + i);
+                checkedPages.remove(page + i);
             }
         }
         if (options.durability() == Durability.AT_CHECKPOINT) {
@@ -610,12 +626,12 @@ public final class PageFile implements AutoCloseable {
     }
 
     /**
-     * Writes zeros after the pages that a commit has added to the file, if there are only a few.
-     * The next commits then overwrite existing blocks. The first write to a block makes the sync
-     * commit the file system's journal, which is most of the cost of a small commit. Here, we pay
-     * it once for many commits.
+     * If a commit has added only a few pages to the file, writes zeros after them, so that the next
+     * commits overwrite existing blocks. After the first write to a block, the sync must commit the
+     * file system's journal, which is most of the cost of a small commit. This way, many commits
+     * share that cost.
      */
-    public void writeAhead(long oldHighWaterMark, long highWaterMark) throws IOException {
+    public void zeroFillAhead(long oldHighWaterMark, long highWaterMark) throws IOException {
         long end = highWaterMark * pageSize;
         if (options.durability() != Durability.EVERY_COMMIT
                 || !options.syncGrowth()
@@ -624,15 +640,15 @@ public final class PageFile implements AutoCloseable {
         }
         long newlyWrittenBytes = end - Math.max(writtenEnd, oldHighWaterMark * pageSize);
         writtenEnd = end;
-        if (newlyWrittenBytes <= aheadBytes / 4) {
-            long length = Math.min(aheadBytes, fileBytes - end);
+        if (newlyWrittenBytes <= zeroFillBytes / 4) {
+            long length = Math.min(zeroFillBytes, fileBytes - end);
             List<MemorySegment> pieces = new ArrayList<>();
             for (long at = 0; at < length; at += ZEROS_BYTES) {
                 pieces.add(ZEROS.asSlice(0, Math.min(ZEROS_BYTES, length - at)));
             }
             file.pwritev(pieces, end);
             writtenEnd = end + length;
-            aheadBytes = Math.min(AHEAD_BYTES_MAX, aheadBytes * 2);
+            zeroFillBytes = Math.min(ZERO_FILL_BYTES_MAX, zeroFillBytes * 2);
         }
     }
 
@@ -648,19 +664,19 @@ public final class PageFile implements AutoCloseable {
      * Syncs the file, but first sends its pages to the device in small pieces, which leaves room in
      * the device's queue for other writes.
      */
-    public void syncGently() throws IOException {
-        unsynced.writeBack(file);
+    public void syncInPieces() throws IOException {
+        unsynced.writeAll(file);
         file.fdatasync();
     }
 
     public void sync() throws IOException {
         file.fdatasync();
-        syncs.incrementAndGet();
+        syncCount.incrementAndGet();
     }
 
     /** A number that changes with each {@link #sync}. */
-    int syncs() {
-        return syncs.get();
+    int syncCount() {
+        return syncCount.get();
     }
 
     /** Writes the meta page of a state and, if requested, waits until it is durable. */

@@ -20,7 +20,7 @@ public final class PageRules {
     private final int pageSize;
     private final long highWaterMark;
     private final long pagesInFile;
-    private final PageSums sums;
+    private final PageSums checksums;
     private final boolean verifyKeyOrder;
 
     /**
@@ -34,9 +34,9 @@ public final class PageRules {
             int pageSize,
             long highWaterMark,
             long pagesInFile,
-            PageSums sums,
+            PageSums checksums,
             boolean verifyKeyOrder) {
-        this.sums = sums;
+        this.checksums = checksums;
         this.file = file;
         this.pageSize = pageSize;
         this.highWaterMark = highWaterMark;
@@ -65,11 +65,11 @@ public final class PageRules {
      * Checks only the page header: the page must have the right id, and its run must end inside the
      * state and the file.
      */
-    public void requireRun(MemorySegment bytes, long offset, long page) {
+    public void requireValidHeader(MemorySegment bytes, long offset, long page) {
         long id = PageHeader.id(bytes, offset);
         if (id != page) {
             // Here and below: if the checksum does not match either, report that instead.
-            sums.require(page, /* count= */ 1, bytes, offset);
+            checksums.requireMatch(page, /* count= */ 1, bytes, offset);
             throw corrupted(
                     page,
                     "assertion failed: Page expected to be: "
@@ -79,7 +79,7 @@ public final class PageRules {
         }
         long overflow = PageHeader.overflow(bytes, offset);
         if (overflow >= readableEnd() - page) {
-            sums.require(page, /* count= */ 1, bytes, offset);
+            checksums.requireMatch(page, /* count= */ 1, bytes, offset);
             throw corrupted(
                     page, overflow + " overflow pages reach beyond page " + (readableEnd() - 1));
         }
@@ -90,11 +90,11 @@ public final class PageRules {
      * every element inside it.
      */
     public void requireTreePage(MemorySegment bytes, long offset, long page) {
-        requireRun(bytes, offset, page);
+        requireValidHeader(bytes, offset, page);
         int flags = PageHeader.flags(bytes, offset);
-        long length = PageHeader.overflow(bytes, offset) + 1;
-        sums.require(page, length, bytes, offset);
-        long end = offset + length * pageSize;
+        long pageCount = PageHeader.overflow(bytes, offset) + 1;
+        checksums.requireMatch(page, pageCount, bytes, offset);
+        long end = offset + pageCount * pageSize;
         if (flags == PageHeader.LEAF) {
             requireLeaf(bytes, offset, end, page);
         } else if (flags == PageHeader.BRANCH) {
@@ -127,21 +127,21 @@ public final class PageRules {
 
     private void requireLeaf(MemorySegment bytes, long offset, long end, long page) {
         int count = PageHeader.count(bytes, offset);
-        checkElements(page, offset, count, end);
+        requireElementsFit(page, offset, count, end);
         for (int i = 0; i < count; i++) {
             long element = LeafPage.element(offset, i);
             long keySize = LeafPage.keySize(bytes, element);
             long valueSize = LeafPage.valueSize(bytes, element);
             long key = LeafPage.keyOffset(bytes, element);
             if (keySize < 0 || valueSize < 0 || key + keySize + valueSize > end) {
-                throw corrupted(page, elementOutside(i, key - offset, keySize, valueSize));
+                throw corrupted(page, elementOutsideMessage(i, key - offset, keySize, valueSize));
             }
         }
         if (verifyKeyOrder) {
             for (int i = 1; i < count; i++) {
                 long left = LeafPage.element(offset, i - 1);
                 long right = LeafPage.element(offset, i);
-                checkOrder(
+                requireAscendingKeys(
                         bytes,
                         page,
                         i,
@@ -158,13 +158,14 @@ public final class PageRules {
         if (count == 0) {
             throw corrupted(page, "branch page without elements");
         }
-        checkElements(page, offset, count, end);
+        requireElementsFit(page, offset, count, end);
         for (int i = 0; i < count; i++) {
             long element = BranchPage.element(offset, i);
             long keySize = BranchPage.keySize(bytes, element);
             long key = BranchPage.keyOffset(bytes, element);
             if (keySize < 0 || key + keySize > end) {
-                throw corrupted(page, elementOutside(i, key - offset, keySize, /* valueSize= */ 0));
+                throw corrupted(
+                        page, elementOutsideMessage(i, key - offset, keySize, /* valueSize= */ 0));
             }
             if (BranchPage.child(bytes, element) == page) {
                 throw corrupted(page, "element " + i + " leads back to the page itself");
@@ -174,7 +175,7 @@ public final class PageRules {
             for (int i = 1; i < count; i++) {
                 long left = BranchPage.element(offset, i - 1);
                 long right = BranchPage.element(offset, i);
-                checkOrder(
+                requireAscendingKeys(
                         bytes,
                         page,
                         i,
@@ -190,13 +191,13 @@ public final class PageRules {
      * Checks that the array of elements fits into the run. This also works for branches, whose
      * elements have the same size as those of leaves.
      */
-    private void checkElements(long page, long offset, int count, long end) {
+    private void requireElementsFit(long page, long offset, int count, long end) {
         if (offset + PageHeader.SIZE + (long) count * LeafPage.ELEMENT_SIZE > end) {
             throw corrupted(page, count + " elements do not fit into " + (end - offset) + " bytes");
         }
     }
 
-    private void checkOrder(
+    private void requireAscendingKeys(
             MemorySegment bytes,
             long page,
             int index,
@@ -209,7 +210,8 @@ public final class PageRules {
         }
     }
 
-    private static String elementOutside(int index, long position, long keySize, long valueSize) {
+    private static String elementOutsideMessage(
+            int index, long position, long keySize, long valueSize) {
         return "element "
                 + index
                 + " reaches outside of its page: key at "

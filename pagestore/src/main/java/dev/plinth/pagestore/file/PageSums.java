@@ -51,7 +51,7 @@ public final class PageSums {
         this.pageSize = pageSize;
     }
 
-    /** Sets who is told about each failed check, on the thread that has made it. */
+    /** Sets the listener for failed checks. It runs on the thread that has made the check. */
     public void onDamage(Consumer<DamagedPage> newListener) {
         listener = newListener;
     }
@@ -92,7 +92,7 @@ public final class PageSums {
     void update(long first, long count, MemorySegment bytes, long offset, CRC32C crc) {
         for (long done = 0; done < count; done += PAGES_AT_ONCE) {
             int pages = (int) Math.min(PAGES_AT_ONCE, count - done);
-            ByteBuffer part = touchedBuffer(bytes, offset + done * pageSize, pages);
+            ByteBuffer part = faultInAsBuffer(bytes, offset + done * pageSize, pages);
             for (int i = 0; i < pages; i++) {
                 set(first + done + i, sum(crc, part.limit((i + 1) * pageSize)));
             }
@@ -106,10 +106,10 @@ public final class PageSums {
     }
 
     private int compute(MemorySegment bytes, long offset) {
-        return sum(new CRC32C(), touchedBuffer(bytes, offset, /* pages= */ 1));
+        return sum(new CRC32C(), faultInAsBuffer(bytes, offset, /* pages= */ 1));
     }
 
-    private ByteBuffer touchedBuffer(MemorySegment bytes, long offset, int pages) {
+    private ByteBuffer faultInAsBuffer(MemorySegment bytes, long offset, int pages) {
         // Touch each page first. If the device cannot read a mapped page, that throws here, while
         // the same fault within the CRC's machine code would crash the JVM.
         long length = (long) pages * pageSize;
@@ -128,14 +128,15 @@ public final class PageSums {
     }
 
     /**
-     * Checks the first {@code count} pages of the run at an offset.
+     * Checks {@code count} pages from {@code first} on, whose content is at an offset in {@code
+     * bytes}.
      *
      * @throws DatabaseException.Corrupted if one of them is damaged
      */
-    void require(long first, long count, MemorySegment bytes, long offset) {
+    void requireMatch(long first, long count, MemorySegment bytes, long offset) {
         for (long i = 0; i < count; i++) {
             if (!matches(first + i, bytes, offset + i * pageSize)) {
-                throw damaged(first + i, bytes.asSlice(offset, count * pageSize));
+                throw reportDamage(first + i, bytes.asSlice(offset, count * pageSize));
             }
         }
     }
@@ -146,7 +147,7 @@ public final class PageSums {
      * @param run the bytes of the run (a page with its overflow pages) that contains the damage, to
      *     name its keys; empty if it is not known
      */
-    public DatabaseException.Corrupted damaged(long page, MemorySegment run) {
+    public DatabaseException.Corrupted reportDamage(long page, MemorySegment run) {
         List<String> keys = new ArrayList<>();
         List<byte[]> values = new ArrayList<>();
         // The page is damaged, so none of its counts, positions and sizes can be trusted.

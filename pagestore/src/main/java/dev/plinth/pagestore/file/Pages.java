@@ -10,11 +10,11 @@ import java.util.function.LongPredicate;
 /**
  * The tree pages of one committed state, read through a mapping of the file. Immutable.
  *
- * <p>All access to a page goes through {@link #locate}. The first access validates the whole run,
- * the page with its overflow pages: its checksums, id, type and length, and that each element is
- * inside it. After that, accessors can rely on the page's counts, positions and sizes. Before that,
- * we trust nothing in the file: invalid content causes a {@link DatabaseException.Corrupted}, never
- * an access outside the mapping.
+ * <p>All access to a page goes through {@link #locate}. A <em>run</em> is a page together with its
+ * overflow pages. The first access validates the whole run: its checksums, id, type and length, and
+ * that each element is inside it. After that, accessors can rely on the page's counts, positions
+ * and sizes. Before that, we trust nothing in the file: invalid content causes a {@link
+ * DatabaseException.Corrupted}, never an access outside the mapping.
  */
 public final class Pages {
     /**
@@ -24,16 +24,16 @@ public final class Pages {
     public static final int DEPTH_MAX = 64;
 
     /**
-     * The limit for the levels of nested buckets and their trees together. A walk from the root
-     * takes a deeper path for a cycle.
+     * The limit for the levels of nested buckets and their trees together. If a walk from the root
+     * gets deeper than this, it assumes a cycle.
      */
-    public static final int PATH_MAX = 640;
+    public static final int NESTED_DEPTH_MAX = 640;
 
     private final MemorySegment map;
     private final int pageSize;
     private final long highWaterMark;
     private final CheckedPages checked;
-    private final PageSums sums;
+    private final PageSums checksums;
     private final PageRules rules;
     private final PageCache cache;
 
@@ -49,19 +49,20 @@ public final class Pages {
             long highWaterMark,
             long fileBytes,
             CheckedPages checked,
-            PageSums sums,
+            PageSums checksums,
             PageCache cache,
             boolean verifyKeyOrder) {
 
         this.map = map;
         this.pageSize = pageSize;
         this.highWaterMark = highWaterMark;
-        long readableEnd = Math.min(fileBytes, map.byteSize()) / pageSize;
+        long pagesInFile = Math.min(fileBytes, map.byteSize()) / pageSize;
         this.checked = checked;
-        this.sums = sums;
+        this.checksums = checksums;
         this.cache = cache;
         this.rules =
-                new PageRules(file, pageSize, highWaterMark, readableEnd, sums, verifyKeyOrder);
+                new PageRules(
+                        file, pageSize, highWaterMark, pagesInFile, checksums, verifyKeyOrder);
     }
 
     /** The mapping. Page n starts at n times the page size. */
@@ -100,24 +101,27 @@ public final class Pages {
         rules.requireReadable(page);
         if (cache.needsFetch(page)) {
             cache.fetch(page * pageSize, pageSize);
-            cache.fetch((page + 1) * pageSize, (runLength(validateRun(page)) - 1) * pageSize);
+            cache.fetch((page + 1) * pageSize, (runLength(validateRunHeader(page)) - 1) * pageSize);
         }
     }
 
     /** Whether pages have checksums, so that a reader can tell damaged ones from intact ones. */
     public boolean hasChecksums() {
-        return !sums.isEmpty();
+        return !checksums.isEmpty();
     }
 
-    /** Compares each wanted page that has a checksum with it, and passes on the mismatches. */
-    public void findDamage(LongPredicate isWanted, Consumer<DatabaseException.Corrupted> found) {
+    /**
+     * Verifies the checksum of each wanted page that has one, and passes each mismatch to {@code
+     * onDamage}.
+     */
+    public void findDamage(LongPredicate isWanted, Consumer<DatabaseException.Corrupted> onDamage) {
         // Pages 0 and 1 are the meta pages.
         for (long page = 2; page < readableEnd(); page++) {
-            if (isWanted.test(page) && !sums.matches(page, map, page * pageSize)) {
+            if (isWanted.test(page) && !checksums.matches(page, map, page * pageSize)) {
                 // An overflow page has no header, and so no keys that we could name.
                 boolean hasHeader = PageHeader.id(map, page * pageSize) == page;
-                found.accept(
-                        sums.damaged(
+                onDamage.accept(
+                        checksums.reportDamage(
                                 page,
                                 hasHeader
                                         ? map.asSlice(page * pageSize, pageSize)
@@ -148,7 +152,7 @@ public final class Pages {
      */
     public void recheck(long first, long count) {
         try {
-            sums.require(first, count, map, first * pageSize);
+            checksums.requireMatch(first, count, map, first * pageSize);
         } catch (DatabaseException.Corrupted e) {
             // The next reader then fails before it uses the page.
             checked.clear();
@@ -162,9 +166,9 @@ public final class Pages {
      *
      * @return the offset of the page
      */
-    public long validateRun(long page) {
+    public long validateRunHeader(long page) {
         rules.requireReadable(page);
-        rules.requireRun(map, page * pageSize, page);
+        rules.requireValidHeader(map, page * pageSize, page);
         return page * pageSize;
     }
 
@@ -173,7 +177,10 @@ public final class Pages {
         rules.requireInline(map, offset, length, page);
     }
 
-    /** The rules for pages of this state, also for bytes read some other way. */
+    /**
+     * The validation rules for this state's pages. They also apply to pages that were read without
+     * the mapping.
+     */
     public PageRules rules() {
         return rules;
     }

@@ -7,13 +7,13 @@ package dev.plinth.pagestore.file;
  */
 public final class RetainedBytes {
     /** How much a buffer keeps after it was told to shrink. */
-    public static final long QUIET_BYTES = 64 << 10;
+    public static final long BYTES_AFTER_SHRINK = 64 << 10;
 
     static final long BYTES_MIN = 2L << 20;
     static final long BYTES_MAX = 64L << 20;
 
-    /** Each smaller transaction lowers the limit by the limit divided by this number. */
-    private static final int DECAY_PARTS = 16;
+    /** Each smaller transaction lowers the limit by a sixteenth. */
+    private static final int DECAY_DIVISOR = 16;
 
     private long limit;
 
@@ -21,10 +21,10 @@ public final class RetainedBytes {
     public RetainedBytes() {}
 
     /** Updates the limit after a transaction that needed so many bytes, and returns it. */
-    public long after(long neededBytes) {
+    public long updateLimit(long neededBytes) {
         limit =
                 Math.clamp(
-                        Math.max(neededBytes, limit - limit / DECAY_PARTS), BYTES_MIN, BYTES_MAX);
+                        Math.max(neededBytes, limit - limit / DECAY_DIVISOR), BYTES_MIN, BYTES_MAX);
         return limit;
     }
 }

@@ -22,8 +22,8 @@ import java.util.zip.CRC32C;
  *   record:  groups of { u32 number, u32 checksum [32] }
  * </pre>
  *
- * <p>The writer calls {@link #committed}. Everything else is for the thread that opens the file or
- * makes a checkpoint.
+ * <p>The writer calls {@link #recordCommit}. Everything else is for the thread that opens the file
+ * or makes a checkpoint.
  */
 public final class SavedSums {
     private static final System.Logger LOG = System.getLogger("dev.plinth.pagestore");
@@ -47,20 +47,20 @@ public final class SavedSums {
 
     private final PageFile pageFile;
     private final PageSums sums;
-    private final SideFile file;
-    private final Queue<Commit> commits = new ConcurrentLinkedQueue<>();
+    private final SideFile sideFile;
+    private final Queue<Commit> unsavedCommits = new ConcurrentLinkedQueue<>();
 
-    /** The pages of the state that was found or saved last. */
+    /** The pages in use in the state that was loaded or saved last. */
     private final BitSet usedPages = new BitSet();
 
-    private MetaMarks found = MetaMarks.NONE;
+    private MetaMarks loadedMarks = MetaMarks.NONE;
     private long lastMark = SideFile.NO_MARK;
     private int checkpointsInFile;
 
     SavedSums(PageFile pageFile, PageSums sums) {
         this.pageFile = pageFile;
         this.sums = sums;
-        this.file = pageFile.sideFile(KIND, FORMAT);
+        this.sideFile = pageFile.sideFile(KIND, FORMAT);
     }
 
     /** Reads the checksums of the file's active state, if it has any. */
@@ -69,7 +69,7 @@ public final class SavedSums {
         long pages = metas.active(pageFile.path()).highWaterMark();
         MetaMarks marks =
                 MetaMarks.read(pageFile.file(), (long) metas.activeIndex() * pageFile.pageSize());
-        if (marks.sums() == SideFile.NO_MARK
+        if (marks.checksumsMark() == SideFile.NO_MARK
                 || Long.compareUnsigned(pages, pageFile.fileBytes() / pageFile.pageSize()) > 0) {
             return;
         }
@@ -78,22 +78,23 @@ public final class SavedSums {
                 // A copy from another machine carries its side files after its last page.
                 Trailer.unpack(pageFile, pages * pageFile.pageSize(), marks);
             }
-            long[] positions = file.open(marks.sums(), isWritable);
+            long[] positions = sideFile.open(marks.checksumsMark(), isWritable);
             for (long position : positions) {
                 applyRecord(
-                        ByteBuffer.wrap(file.read(position))
+                        ByteBuffer.wrap(sideFile.read(position))
                                 .order(ByteOrder.LITTLE_ENDIAN)
                                 .asIntBuffer(),
                         pages);
             }
-            // The first records have all groups. Each later one counts as a checkpoint.
+            // The file begins with a complete set of groups, which may take several records. Count
+            // each record after those as one checkpoint.
             checkpointsInFile = positions.length - groupCount(pages) / GROUPS_PER_RECORD;
-            found = marks;
-            lastMark = marks.sums();
+            loadedMarks = marks;
+            lastMark = marks.checksumsMark();
         } catch (IOException e) {
             sums.clear();
             usedPages.clear();
-            file.close();
+            sideFile.close();
             if (isWritable) {
                 LOG.log(
                         System.Logger.Level.WARNING,
@@ -108,7 +109,7 @@ public final class SavedSums {
         while (record.remaining() >= group.length) {
             record.get(group);
             long first = Integer.toUnsignedLong(group[0]) * GROUP_PAGES;
-            // Earlier states may have been longer.
+            // An older record may cover more pages than the database has now.
             for (int i = 0; i < GROUP_PAGES && first + i < pages; i++) {
                 sums.set(first + i, group[1 + i]);
                 usedPages.set((int) (first + i), group[1 + i] != PageSums.NONE);
@@ -116,22 +117,22 @@ public final class SavedSums {
         }
     }
 
-    /** The mark of the state that was found or saved last. */
+    /** The mark of the state that was loaded or saved last. */
     public long lastMark() {
         return lastMark;
     }
 
     /** Whether {@link #load} has found checksums. */
     public boolean isLoaded() {
-        return found.sums() != SideFile.NO_MARK;
+        return loadedMarks.checksumsMark() != SideFile.NO_MARK;
     }
 
     /**
-     * The mark that the database's user had set in the state that was found. It is {@link
-     * SideFile#NO_MARK} unless the checksums were loaded.
+     * The mark that the application had stored in the meta page of the opened state, besides the
+     * mark of the checksums. It is {@link SideFile#NO_MARK} unless the checksums were loaded.
      */
     public long callerMark() {
-        return found.caller();
+        return loadedMarks.callerMark();
     }
 
     /** The free pages of the state that was loaded. */
@@ -158,13 +159,13 @@ public final class SavedSums {
      * Notes which pages a commit has written and freed, for the next {@link #save}. Call this
      * before the commit is published.
      */
-    public void committed(long txid, CommitBuffer buffer) {
+    public void recordCommit(long txid, CommitBuffer buffer) {
         long[] written = new long[2 * buffer.runCount()];
         for (int run = 0; run < buffer.runCount(); run++) {
-            written[2 * run] = buffer.page(run);
+            written[2 * run] = buffer.firstPageOf(run);
             written[2 * run + 1] = buffer.runLength(run);
         }
-        commits.add(new Commit(txid, written, buffer.freedRuns()));
+        unsavedCommits.add(new Commit(txid, written, buffer.freedRuns()));
     }
 
     /**
@@ -176,31 +177,31 @@ public final class SavedSums {
      */
     public long save(Meta state) throws IOException {
         lastMark = SideFile.NO_MARK;
-        BitSet changed = new BitSet();
-        changed.set(0); // a mark needs at least one record
-        for (Commit next = commits.peek();
+        BitSet changedGroups = new BitSet();
+        changedGroups.set(0); // a mark needs at least one record
+        for (Commit next = unsavedCommits.peek();
                 next != null && next.txid <= state.txid();
-                next = commits.peek()) {
-            markRuns(next.written, /* isUsed= */ true, changed);
-            markRuns(next.freed, /* isUsed= */ false, changed);
-            commits.remove();
+                next = unsavedCommits.peek()) {
+            setRunsUsed(next.written, /* isUsed= */ true, changedGroups);
+            setRunsUsed(next.freed, /* isUsed= */ false, changedGroups);
+            unsavedCommits.remove();
         }
-        if (!pageFile.hasItsName()) {
+        if (!pageFile.isStillAtPath()) {
             return SideFile.NO_MARK;
         }
         int groups = groupCount(state.highWaterMark());
         try {
             // Write all groups anew if the file has many checkpoints, or over twice the needed
             // size.
-            if (!file.isOpen()
+            if (!sideFile.isOpen()
                     || ++checkpointsInFile > CHECKPOINTS_PER_FILE
-                    || file.sizeBytes() > (2L * groups + GROUPS_PER_RECORD) * GROUP_BYTES) {
-                file.startOver();
+                    || sideFile.sizeBytes() > (2L * groups + GROUPS_PER_RECORD) * GROUP_BYTES) {
+                sideFile.startOver();
                 checkpointsInFile = 0;
-                changed.set(0, groups);
+                changedGroups.set(0, groups);
             }
-            append(changed);
-            lastMark = file.seal();
+            append(changedGroups);
+            lastMark = sideFile.seal();
             return lastMark;
         } catch (IOException e) {
             if (!SideFile.isOutOfSpace(e)) {
@@ -212,7 +213,7 @@ public final class SavedSums {
                     System.Logger.Level.WARNING,
                     "cannot save the checksums; trying again at the next checkpoint: error={0}",
                     e.getMessage());
-            file.close();
+            sideFile.close();
             return SideFile.NO_MARK;
         }
     }
@@ -224,7 +225,7 @@ public final class SavedSums {
     /**
      * Marks the pages of the runs as used or free, and adds their groups to {@code changedGroups}.
      */
-    private void markRuns(long[] runs, boolean isUsed, BitSet changedGroups) {
+    private void setRunsUsed(long[] runs, boolean isUsed, BitSet changedGroups) {
         for (int i = 0; i < runs.length; i += 2) {
             int first = (int) runs[i];
             int end = Math.toIntExact(runs[i] + runs[i + 1]);
@@ -239,7 +240,7 @@ public final class SavedSums {
                         .order(ByteOrder.LITTLE_ENDIAN);
         for (int group = groups.nextSetBit(0); group >= 0; group = groups.nextSetBit(group + 1)) {
             if (!record.hasRemaining()) {
-                file.append(record.array(), record.position());
+                sideFile.append(record.array(), record.position());
                 record.clear();
             }
             record.putInt(group);
@@ -247,10 +248,10 @@ public final class SavedSums {
                 record.putInt(usedPages.get(page) ? sums.get(page) : PageSums.NONE);
             }
         }
-        file.append(record.array(), record.position());
+        sideFile.append(record.array(), record.position());
     }
 
     void close() throws IOException {
-        file.close();
+        sideFile.close();
     }
 }

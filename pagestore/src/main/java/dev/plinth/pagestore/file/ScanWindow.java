@@ -11,7 +11,7 @@ import java.util.Queue;
  * before stay there. Only one thread at a time may use it.
  */
 public final class ScanWindow implements AutoCloseable {
-    private static final long AHEAD_BYTES_MAX = 2 << 20;
+    private static final long READ_AHEAD_BYTES_MAX = 2 << 20;
 
     /**
      * How much stays cached behind the scan. A write transaction reads the pages that it has
@@ -25,17 +25,18 @@ public final class ScanWindow implements AutoCloseable {
     private static final long GAP_BYTES_MAX = 256 << 10;
 
     private final PageCache cache;
-    private final Queue<Mapping.Range> kept = new ArrayDeque<>();
+    private final Queue<Mapping.Range> loadedRanges = new ArrayDeque<>();
     private long keptBytes;
 
-    // The range that the scan has needed last.
+    // The range of the last call of prefetch.
     private long lastStart;
     private long lastEnd;
 
-    // The range that has been loaded for the current sequence, and how much the scan has needed.
+    // The range that has been loaded for the current sequence, and how many bytes the scan has
+    // asked for in that sequence.
     private long loadedStart;
     private long loadedEnd;
-    private long neededBytes;
+    private long sequenceBytes;
 
     public ScanWindow(PageCache cache) {
         this.cache = cache;
@@ -45,12 +46,13 @@ public final class ScanWindow implements AutoCloseable {
      * Returns a page's offset like {@link Pages#locate}, but reads the page through this window.
      */
     public long locate(Pages pages, long page) {
-        if (cache.isTooSmall() && !pages.isChecked(page)) {
+        if (cache.isFileTooLarge() && !pages.isChecked(page)) {
             pages.rules().requireReadable(page);
             long offset = page * pages.pageSize();
-            need(offset, pages.pageSize());
-            long overflow = pages.runLength(pages.validateRun(page)) - 1;
-            need(offset + pages.pageSize(), overflow * pages.pageSize());
+            // Load the page itself first, because its header says how many overflow pages follow.
+            prefetch(offset, pages.pageSize());
+            long overflowPages = pages.runLength(pages.validateRunHeader(page)) - 1;
+            prefetch(offset + pages.pageSize(), overflowPages * pages.pageSize());
             pages.check(page);
         }
         return pages.locate(page);
@@ -60,8 +62,8 @@ public final class ScanWindow implements AutoCloseable {
      * Starts to load a range of the file, and what lies ahead of it. Call this before the scan
      * reads the range.
      */
-    public void need(long start, long length) {
-        if (length == 0 || !cache.isTooSmall()) {
+    public void prefetch(long start, long length) {
+        if (length == 0 || !cache.isFileTooLarge()) {
             return;
         }
         long end = start + length;
@@ -69,35 +71,35 @@ public final class ScanWindow implements AutoCloseable {
             lastStart = start;
             loadedStart = start;
             loadedEnd = start;
-            neededBytes = 0;
+            sequenceBytes = 0;
         }
         // The read-ahead grows with the sequence. Load more, in the scan's direction, once less
         // than half of it is left.
-        long ahead = Math.min(AHEAD_BYTES_MAX, neededBytes);
+        long ahead = Math.min(READ_AHEAD_BYTES_MAX, sequenceBytes);
         if (start < lastStart && start - ahead / 2 < loadedStart) {
-            read(start - ahead, loadedStart);
+            load(start - ahead, loadedStart);
             loadedStart = start - ahead;
         } else if (start >= lastStart && end + ahead / 2 > loadedEnd) {
-            read(loadedEnd, end + ahead);
+            load(loadedEnd, end + ahead);
             loadedEnd = end + ahead;
         }
-        neededBytes += length;
+        sequenceBytes += length;
         lastStart = start;
         lastEnd = end;
     }
 
-    private void read(long from, long to) {
+    private void load(long from, long to) {
         keepAtMost(KEPT_BYTES_MAX);
-        for (Mapping.Range range : cache.missing(from, to)) {
+        for (Mapping.Range range : cache.uncachedRanges(from, to)) {
             cache.fetch(range.offset(), range.length());
-            kept.add(range);
+            loadedRanges.add(range);
             keptBytes += range.length();
         }
     }
 
     private void keepAtMost(long bytes) {
         while (keptBytes > bytes) {
-            Mapping.Range oldest = kept.remove();
+            Mapping.Range oldest = loadedRanges.remove();
             keptBytes -= oldest.length();
             cache.drop(oldest);
         }

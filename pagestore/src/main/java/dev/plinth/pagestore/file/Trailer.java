@@ -16,10 +16,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The end of a database copy that is sent to another machine. It follows the last page, and carries
- * the {@linkplain SideFile side files} with the page checksums and the caller's records, so that
- * the receiver need not read all pages to derive them. bbolt takes these bytes for unused space.
- * Only one thread at a time may use it.
+ * Extra data after the last page of a database copy that is sent to another machine. It carries the
+ * {@linkplain SideFile side files}, which are stored next to the database: one with the page
+ * checksums, and one with records of the application (the <em>caller</em>). So the receiver need
+ * not read all pages to rebuild them. bbolt treats these bytes as unused space. Only one thread at
+ * a time may use this class.
  *
  * <pre>
  *   trailer:  a part for the checksums, then perhaps one for the caller's records
@@ -47,24 +48,25 @@ public final class Trailer implements AutoCloseable {
     /** Opens the side files that a state's marks identify. Leaves out what cannot be opened. */
     public Trailer(PageFile pageFile, MetaMarks wanted, String callerKind) {
         this.pageFile = pageFile;
-        if (!tryAddPart(SavedSums.KIND, wanted.sums())) {
+        if (!tryAddPart(SavedSums.KIND, wanted.checksumsMark())) {
             marks = MetaMarks.NONE;
         } else {
             marks =
-                    tryAddPart(callerKind, wanted.caller())
+                    tryAddPart(callerKind, wanted.callerMark())
                             ? wanted
-                            : new MetaMarks(wanted.sums(), SideFile.NO_MARK);
+                            : new MetaMarks(wanted.checksumsMark(), SideFile.NO_MARK);
         }
     }
 
     private boolean tryAddPart(String kind, long mark) {
-        if (mark == SideFile.NO_MARK || !isKind(kind)) {
+        if (mark == SideFile.NO_MARK || !isValidKind(kind)) {
             return false;
         }
         try {
             Path path = pageFile.sideFile(kind, ANY_FORMAT).pathOf(mark);
             long length = pageFile.disk().status(path).sizeBytes();
-            // The open file keeps its records, even if its writer starts over.
+            // Open the file now, so that its records stay readable even if its writer starts a new
+            // file.
             parts.add(
                     new Part(
                             kind,
@@ -78,10 +80,10 @@ public final class Trailer implements AutoCloseable {
     }
 
     /**
-     * Whether a text is a valid kind of side file. It becomes part of a file name, so only a few
-     * lower-case letters are allowed.
+     * Whether a text is a valid kind of side file. It becomes part of a file name, so it must be a
+     * short word of lower-case letters.
      */
-    private static boolean isKind(String text) {
+    private static boolean isValidKind(String text) {
         return text.length() < KIND_BYTES && text.matches("[a-z]+");
     }
 
@@ -131,14 +133,14 @@ public final class Trailer implements AutoCloseable {
 
     /** If there is a trailer for these marks at a position, durably moves it to the side files. */
     static void unpack(PageFile pageFile, long position, MetaMarks marks) throws IOException {
-        long bytes = unpackPart(pageFile, position, marks.sums());
+        long bytes = unpackPart(pageFile, position, marks.checksumsMark());
         if (bytes == 0) {
             return;
         }
-        unpackPart(pageFile, position + bytes, marks.caller());
+        unpackPart(pageFile, position + bytes, marks.callerMark());
         pageFile.disk().syncDirectory(requireNonNull(pageFile.path().toAbsolutePath().getParent()));
-        // Zero its first page. Commits will overwrite the trailer, so a start after a crash must
-        // not find it again.
+        // Zero the trailer's first page, so that a start after a crash does not unpack it again. By
+        // then, commits may have overwritten parts of it.
         try (Arena arena = Arena.ofConfined()) {
             DurableWrite.write(pageFile.file(), arena.allocate(pageFile.pageSize()), position);
         }
@@ -157,14 +159,14 @@ public final class Trailer implements AutoCloseable {
             long length = head.get(Bytes.LONG, Long.BYTES);
             String kind = head.getString(KIND_OFFSET);
             if (head.get(Bytes.LONG, 0) != mark
-                    || !isKind(kind)
+                    || !isValidKind(kind)
                     || length <= 0
                     || length > pageFile.fileBytes() - start) {
                 return 0;
             }
             SideFile files = pageFile.sideFile(kind, ANY_FORMAT);
-            // Existing side files belong to the database that this one has replaced, which may
-            // still write to them.
+            // Remove existing side files instead of overwriting them. They belong to the database
+            // that this one has replaced, which may still write to them.
             files.removeUnused();
             MemorySegment chunk = arena.allocate(Math.min(length, CHUNK_BYTES));
             try (DiskFile target =

@@ -26,7 +26,7 @@ public final class WriterLock {
     private volatile @Nullable Thread acquirer;
 
     /** Whether only {@link #acquirer} can release the lock. Only that thread reads this. */
-    private boolean isPinned;
+    private boolean isConfined;
 
     public WriterLock(Path path, Clock clock) {
         this.path = path;
@@ -36,27 +36,28 @@ public final class WriterLock {
     /**
      * Waits for the lock. An interrupt does not end the wait.
      *
-     * @throws IllegalStateException if this thread has called {@link #pin}, or has acquired the
-     *     lock and nobody releases it within {@link LockWait#SELF_WAIT_NANOS}
+     * @throws IllegalStateException if this thread has called {@link #confineToThisThread}, or has
+     *     acquired the lock and nobody releases it within {@link LockWait#SELF_WAIT_NANOS}
      */
     public void acquire() {
-        requireNotPinned();
-        if (!isMine() || !acquireFromSelf()) {
+        requireNotConfinedToThisThread();
+        if (!isAcquiredByThisThread() || !tryReacquire()) {
             permit.acquireUninterruptibly();
         }
         acquirer = Thread.currentThread();
     }
 
     /**
-     * Waits a limited time for the lock that this thread has acquired earlier, because it may have
-     * passed its transaction on. Returns true if it got the lock, and false if the lock has gone to
-     * another thread. Throws when the time is up.
+     * Waits a limited time for a lock that this same thread has acquired. This is no deadlock if
+     * the thread has passed its transaction to another one, which will release the lock. Returns
+     * true if it got the lock, and false if this thread is no longer the recorded {@link
+     * #acquirer}. Throws when the time is up.
      */
-    private boolean acquireFromSelf() {
+    private boolean tryReacquire() {
         long start = clock.monotonicNanos();
         boolean interrupted = false;
         try {
-            while (isMine()) {
+            while (isAcquiredByThisThread()) {
                 if (clock.monotonicNanos() - start >= LockWait.SELF_WAIT_NANOS) {
                     throw new IllegalStateException(
                             path
@@ -80,29 +81,32 @@ public final class WriterLock {
     }
 
     /**
-     * Takes the lock if it is free. The caller must release it before it calls {@link #acquire},
-     * because this does not record the thread.
+     * Takes the lock if it is free, without recording the thread. So {@link #acquire} could not
+     * detect a deadlock: the caller must release the lock before it calls that method.
      */
     public boolean tryAcquire() {
         return permit.tryAcquire();
     }
 
     /**
-     * Declares that this thread now has the lock, so that the thread which has acquired it waits
-     * without a time limit.
+     * Records this thread as the holder of the lock. The thread that first acquired the lock may
+     * then wait for it without a time limit.
      */
     public void takeOver() {
         acquirer = Thread.currentThread();
     }
 
     /** Declares that only this thread, which has acquired the lock, will release it. */
-    public void pin() {
-        isPinned = true;
+    public void confineToThisThread() {
+        isConfined = true;
     }
 
-    /** Throws if this thread has pinned the lock, because its wait for the lock could never end. */
-    public void requireNotPinned() {
-        if (isMine() && isPinned) {
+    /**
+     * Throws if the lock is confined to this thread, because this thread's wait for it could never
+     * end.
+     */
+    public void requireNotConfinedToThisThread() {
+        if (isAcquiredByThisThread() && isConfined) {
             throw new IllegalStateException(
                     path
                             + ": this thread is inside update, so it cannot begin another write or"
@@ -112,12 +116,12 @@ public final class WriterLock {
     }
 
     public void release() {
-        isPinned = false;
+        isConfined = false;
         acquirer = null;
         permit.release();
     }
 
-    private boolean isMine() {
+    private boolean isAcquiredByThisThread() {
         return Thread.currentThread().equals(acquirer);
     }
 }

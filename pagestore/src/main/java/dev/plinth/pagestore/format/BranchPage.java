@@ -62,7 +62,7 @@ public final class BranchPage {
      * Finds the child to descend to, and is faster if the estimate is good. The result does not
      * depend on the estimate.
      *
-     * @param estimate the share of the page's keys that may be below the search key, from 0 to 1;
+     * @param estimate a guess of the key's position in the page, from 0 (first) to 1 (last);
      *     negative if there is no estimate
      */
     public static int search(

@@ -37,9 +37,9 @@ public final class Bytes {
             return compareShort(segment, offset, length, key, keyLength);
         }
         int lastWord = common - Long.BYTES;
-        // The last word may overlap the one before. The unusual form of this loop also keeps the
-        // JIT compiler from optimizing it for many iterations, whose setup takes longer than the
-        // usual two or three.
+        // The last word may overlap the one before. The loop's unusual form also keeps the JIT
+        // compiler from optimizing it for many iterations. The setup of such code takes longer than
+        // the usual two or three iterations.
         for (int at = 0; ; at = Math.min(at + Long.BYTES, lastWord)) {
             long stored = segment.get(LONG_IN_KEY_ORDER, offset + at);
             long sought = (long) ARRAY_LONG_IN_KEY_ORDER.get(key, at);

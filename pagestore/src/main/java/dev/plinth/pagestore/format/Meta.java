@@ -14,8 +14,8 @@ import java.lang.foreign.MemorySegment;
  * </pre>
  *
  * <p>The checksum is FNV-1a over page bytes 16 to 71, so it does not cover the page header. The
- * rest of the page is zero, except for two hashes of side files that {@code MetaMarks} may add. The
- * parameter {@code page} of the methods is the page's byte offset in the segment.
+ * rest of the page is zero, except that {@code MetaMarks} may add the hashes of two files that are
+ * stored next to the database.
  *
  * @param pageSize page size in bytes
  * @param flags unused bits, which are kept as they are
@@ -67,49 +67,49 @@ public record Meta(
         return freelist != NO_FREELIST;
     }
 
-    /** Reads the fields of the page at {@code page}, whether valid or not. */
-    public static Meta read(MemorySegment segment, long page) {
+    /** Reads the fields of the page at {@code pageOffset}, whether valid or not. */
+    public static Meta read(MemorySegment segment, long pageOffset) {
         return new Meta(
-                segment.get(Bytes.INT, page + 24),
-                segment.get(Bytes.INT, page + 28),
-                segment.get(Bytes.LONG, page + 32),
-                segment.get(Bytes.LONG, page + 40),
-                segment.get(Bytes.LONG, page + 48),
-                segment.get(Bytes.LONG, page + 56),
-                segment.get(Bytes.LONG, page + 64));
+                segment.get(Bytes.INT, pageOffset + 24),
+                segment.get(Bytes.INT, pageOffset + 28),
+                segment.get(Bytes.LONG, pageOffset + 32),
+                segment.get(Bytes.LONG, pageOffset + 40),
+                segment.get(Bytes.LONG, pageOffset + 48),
+                segment.get(Bytes.LONG, pageOffset + 56),
+                segment.get(Bytes.LONG, pageOffset + 64));
     }
 
     /**
      * Checks magic, version and checksum, in this order. Does not check the page header or the
      * fields.
      */
-    public static Validity validate(MemorySegment segment, long page) {
-        if (magic(segment, page) != MAGIC) {
+    public static Validity validate(MemorySegment segment, long pageOffset) {
+        if (magic(segment, pageOffset) != MAGIC) {
             return Validity.INVALID;
         }
-        if (version(segment, page) != VERSION) {
+        if (version(segment, pageOffset) != VERSION) {
             return Validity.VERSION_MISMATCH;
         }
-        if (checksum(segment, page) != computedChecksum(segment, page)) {
+        if (checksum(segment, pageOffset) != computedChecksum(segment, pageOffset)) {
             return Validity.CHECKSUM;
         }
         return Validity.OK;
     }
 
-    public static int magic(MemorySegment segment, long page) {
-        return segment.get(Bytes.INT, page + STRUCT_OFFSET);
+    public static int magic(MemorySegment segment, long pageOffset) {
+        return segment.get(Bytes.INT, pageOffset + STRUCT_OFFSET);
     }
 
-    public static int version(MemorySegment segment, long page) {
-        return segment.get(Bytes.INT, page + 20);
+    public static int version(MemorySegment segment, long pageOffset) {
+        return segment.get(Bytes.INT, pageOffset + 20);
     }
 
-    public static long checksum(MemorySegment segment, long page) {
-        return segment.get(Bytes.LONG, page + 72);
+    public static long checksum(MemorySegment segment, long pageOffset) {
+        return segment.get(Bytes.LONG, pageOffset + 72);
     }
 
-    public static long computedChecksum(MemorySegment segment, long page) {
-        return Fnv1a.hash(segment, page + STRUCT_OFFSET, CHECKSUMMED_BYTES);
+    public static long computedChecksum(MemorySegment segment, long pageOffset) {
+        return Fnv1a.hash(segment, pageOffset + STRUCT_OFFSET, CHECKSUMMED_BYTES);
     }
 
     /**
@@ -120,31 +120,32 @@ public record Meta(
     }
 
     /** Writes header and structure to a page that must be all zeros. */
-    public void write(MemorySegment segment, long page, long pageId) {
-        PageHeader.write(segment, page, pageId, PageHeader.META, /* count= */ 0, /* overflow= */ 0);
-        writeStructure(segment, page);
+    public void write(MemorySegment segment, long pageOffset, long pageId) {
+        PageHeader.write(
+                segment, pageOffset, pageId, PageHeader.META, /* count= */ 0, /* overflow= */ 0);
+        writeStructure(segment, pageOffset);
     }
 
     /** Writes the structure with its checksum, but not the page header. */
-    public void writeStructure(MemorySegment segment, long page) {
-        segment.set(Bytes.INT, page + 16, MAGIC);
-        segment.set(Bytes.INT, page + 20, VERSION);
-        segment.set(Bytes.INT, page + 24, pageSize);
-        segment.set(Bytes.INT, page + 28, flags);
-        segment.set(Bytes.LONG, page + 32, root);
-        segment.set(Bytes.LONG, page + 40, rootSequence);
-        segment.set(Bytes.LONG, page + 48, freelist);
-        segment.set(Bytes.LONG, page + 56, highWaterMark);
-        segment.set(Bytes.LONG, page + 64, txid);
-        segment.set(Bytes.LONG, page + 72, computedChecksum(segment, page));
+    public void writeStructure(MemorySegment segment, long pageOffset) {
+        segment.set(Bytes.INT, pageOffset + 16, MAGIC);
+        segment.set(Bytes.INT, pageOffset + 20, VERSION);
+        segment.set(Bytes.INT, pageOffset + 24, pageSize);
+        segment.set(Bytes.INT, pageOffset + 28, flags);
+        segment.set(Bytes.LONG, pageOffset + 32, root);
+        segment.set(Bytes.LONG, pageOffset + 40, rootSequence);
+        segment.set(Bytes.LONG, pageOffset + 48, freelist);
+        segment.set(Bytes.LONG, pageOffset + 56, highWaterMark);
+        segment.set(Bytes.LONG, pageOffset + 64, txid);
+        segment.set(Bytes.LONG, pageOffset + 72, computedChecksum(segment, pageOffset));
     }
 
     /**
      * Removes the free list's location and updates the checksum. Magic and version stay unchanged.
      */
-    public static void writeNoFreelist(MemorySegment segment, long page) {
-        segment.set(Bytes.LONG, page + 48, NO_FREELIST);
-        segment.set(Bytes.LONG, page + 72, computedChecksum(segment, page));
+    public static void writeNoFreelist(MemorySegment segment, long pageOffset) {
+        segment.set(Bytes.LONG, pageOffset + 48, NO_FREELIST);
+        segment.set(Bytes.LONG, pageOffset + 72, computedChecksum(segment, pageOffset));
     }
 
     /** The same state in a file with fewer pages. */

@@ -38,27 +38,27 @@ public final class PageHeader {
      */
     public static final int COUNT_MAX = 0xFFFF;
 
-    private static final int ID = 0;
-    private static final int FLAGS = 8;
-    private static final int COUNT = 10;
-    private static final int OVERFLOW = 12;
+    private static final int ID_OFFSET = 0;
+    private static final int FLAGS_OFFSET = 8;
+    private static final int COUNT_OFFSET = 10;
+    private static final int OVERFLOW_OFFSET = 12;
 
     private PageHeader() {}
 
     public static long id(MemorySegment segment, long page) {
-        return segment.get(Bytes.LONG, page + ID);
+        return segment.get(Bytes.LONG, page + ID_OFFSET);
     }
 
     public static int flags(MemorySegment segment, long page) {
-        return segment.get(Bytes.SHORT, page + FLAGS) & 0xFFFF;
+        return segment.get(Bytes.SHORT, page + FLAGS_OFFSET) & 0xFFFF;
     }
 
     public static int count(MemorySegment segment, long page) {
-        return segment.get(Bytes.SHORT, page + COUNT) & 0xFFFF;
+        return segment.get(Bytes.SHORT, page + COUNT_OFFSET) & 0xFFFF;
     }
 
     public static long overflow(MemorySegment segment, long page) {
-        return segment.get(Bytes.INT, page + OVERFLOW) & 0xFFFF_FFFFL;
+        return segment.get(Bytes.INT, page + OVERFLOW_OFFSET) & 0xFFFF_FFFFL;
     }
 
     public static boolean isLeaf(MemorySegment segment, long page) {
@@ -73,22 +73,22 @@ public final class PageHeader {
                 "page %d has %d overflow pages",
                 id,
                 overflow);
-        segment.set(Bytes.LONG, page + ID, id);
-        segment.set(Bytes.SHORT, page + FLAGS, (short) flags);
-        segment.set(Bytes.SHORT, page + COUNT, (short) count);
-        segment.set(Bytes.INT, page + OVERFLOW, (int) overflow);
+        segment.set(Bytes.LONG, page + ID_OFFSET, id);
+        segment.set(Bytes.SHORT, page + FLAGS_OFFSET, (short) flags);
+        segment.set(Bytes.SHORT, page + COUNT_OFFSET, (short) count);
+        segment.set(Bytes.INT, page + OVERFLOW_OFFSET, (int) overflow);
     }
 
     public static void setId(MemorySegment segment, long page, long id) {
-        segment.set(Bytes.LONG, page + ID, id);
+        segment.set(Bytes.LONG, page + ID_OFFSET, id);
     }
 
     public static void setCount(MemorySegment segment, long page, int count) {
-        segment.set(Bytes.SHORT, page + COUNT, (short) count);
+        segment.set(Bytes.SHORT, page + COUNT_OFFSET, (short) count);
     }
 
     public static void setOverflow(MemorySegment segment, long page, long overflow) {
-        segment.set(Bytes.INT, page + OVERFLOW, (int) overflow);
+        segment.set(Bytes.INT, page + OVERFLOW_OFFSET, (int) overflow);
     }
 
     /** The tools' name for a page with these flags. */

@@ -22,7 +22,8 @@ final class PageSearch {
      * @param page the page's byte offset in the segment
      * @param posField where in an element the key's position is stored. The key's size follows it
      * @param first the index of the first element to look at
-     * @param estimate the share of the page's keys that may be below the key, or a negative number
+     * @param estimate a guess of the key's position in the page, from 0 (first) to 1 (last);
+     *     negative if there is none
      */
     static int search(
             MemorySegment segment,

@@ -7,29 +7,29 @@ package dev.plinth.pagestore.freelist;
  */
 public final class ArrayFreelist extends Freelist {
     /** No page before this one is free. */
-    private long lowest;
+    private long searchStart;
 
     @Override
-    long take(long pages) {
-        if (pages > freeCount()) {
+    long take(long pageCount) {
+        if (pageCount > freeCount()) {
             return 0;
         }
-        lowest = free().next(lowest);
-        long first = free().findRun(lowest, pages);
-        return first == 0 ? 0 : removeFromFree(first, pages);
+        searchStart = freeSet().next(searchStart);
+        long first = freeSet().findRun(searchStart, pageCount);
+        return first == 0 ? 0 : removeFromFree(first, pageCount);
     }
 
     @Override
-    void becameFree(long[] pages) {
+    void onBecameFree(long[] pages) {
         if (pages.length > 0) {
-            lowest = Math.min(lowest, pages[0]);
+            searchStart = Math.min(searchStart, pages[0]);
         }
     }
 
     @Override
-    public boolean hasRunBelow(long end, long pages) {
-        long first = free().findRun(lowest, pages);
-        return first != 0 && first + pages <= end;
+    public boolean hasRunBelow(long end, long pageCount) {
+        long first = freeSet().findRun(searchStart, pageCount);
+        return first != 0 && first + pageCount <= end;
     }
 
     /**

@@ -8,36 +8,42 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The default list of free pages, which chooses the pages of a commit so that it can be written
- * fast. A run is a number of adjacent pages. A device handles one long write much faster than many
- * short ones, so this list tries to give each commit adjacent pages. {@link #prepare} receives the
- * number of pages that a commit will need and looks for a single run. If there is none, the commit
- * extends the file as long as few pages are free. Otherwise, it uses free pages in ascending order,
- * continuing where the last commit stopped. That reaches the pages that were left alone the
- * longest, where most neighbours have become free in the meantime. If very many pages are free, it
- * skips those without a free neighbour.
+ * fast. A <em>run</em> is a series of adjacent pages. A device handles one long write much faster
+ * than many short ones, so this list tries to give each commit adjacent pages:
+ *
+ * <ol>
+ *   <li>{@link #prepare} receives the number of pages that a commit will need, and looks for a
+ *       single run.
+ *   <li>If there is none, and few pages are free, the commit extends the file.
+ *   <li>Otherwise, the commit uses free pages in ascending order, continuing where the last one
+ *       stopped. That part of the file was left alone the longest, so it has had the most time to
+ *       gather adjacent free pages. If very many pages are free, the commit skips those without a
+ *       free neighbour.
+ * </ol>
  *
  * <p>The <em>stored list</em> is the copy of this list in the file. It needs a long run in every
  * commit. Two such runs are reserved and take turns. Otherwise, small allocations would break them
  * up, and the file would grow by a new run every time. When the list goes into a run that contained
- * it before, only the pages with changed content are written ({@link ListedPages}), so a commit
- * does not become slower as more pages are free. If the changed pages are too scattered, the list
- * is sorted and written completely.
+ * it before, only the pages with changed content are written ({@link StoredFreelistMirror}), so a
+ * commit does not become slower as more pages are free. If the changed pages are too scattered, the
+ * list is sorted and written completely.
  *
- * <p>Allocating a page takes one look at a single word if free pages are nearby. If there is no run
- * of some length, the list remembers that until freed pages could have created one.
+ * <p>Allocating a page reads a single word of the bitmap if free pages are nearby. If there is no
+ * run of some length, the list remembers that until freed pages could have created one.
  *
  * <p>A commit calls {@link #prepare}, allocates the pages of its trees and frees the ones that they
- * replace. Only then is the length of the list known: {@link #listPages} says how long its run
- * should be, the commit allocates that run, reserves it with {@link #setAsideForList} and calls
- * {@link #writeList}. When everything is in the file, it calls {@link #listCommitted}. If anything
- * fails before that, {@link #rollback} forgets what {@code writeList} assumed to be in the file.
+ * replace. Only then is the length of the stored list known. {@link #pagesForStoredList} says how
+ * long its run should be. The commit allocates that run, and calls {@link #reserveForStoredList}
+ * and {@link #writeStoredList}. When everything is in the file, it calls {@link
+ * #onStoredListCommitted}. If anything fails before that, {@link #rollback} forgets what {@code
+ * writeStoredList} assumed to be in the file.
  */
 public final class BitmapFreelist extends Freelist {
     /**
      * If the free runs are shorter than this on average, extending the file is better, because each
      * run needs a separate write.
      */
-    private static final long PAGES_PER_PIECE = 8;
+    private static final long PAGES_PER_WRITE_MIN = 8;
 
     /**
      * If a commit has this many free pages for each page that it needs, it skips those without a
@@ -46,8 +52,9 @@ public final class BitmapFreelist extends Freelist {
     private static final long FREE_PER_NEEDED_PAGE = 16;
 
     /**
-     * A number of pages that is too small to matter in the rules for growth and for the stored
-     * list. It is twice {@link #PAGES_PER_PIECE}, and so allows two additional writes.
+     * A tolerance in two decisions: whether to extend the file, and whether a reserved run is too
+     * long for the stored list. It is twice {@link #PAGES_PER_WRITE_MIN}, and so allows two
+     * additional writes. Commits up to this size also never skip single pages.
      */
     private static final long SLACK_PAGES = 16;
 
@@ -64,12 +71,12 @@ public final class BitmapFreelist extends Freelist {
     private static final int LIST_GAP_MAX = 1;
 
     /**
-     * With more pieces than this, it is better to write the whole list in order, which also helps
-     * the following commits.
+     * If the changes to the stored list need more writes than this, it is better to write the whole
+     * list in order, which also helps the following commits.
      */
-    private static final int LIST_PIECES_MAX = 12;
+    private static final int LIST_WRITES_MAX = 12;
 
-    /** For larger files (above 64 GiB), {@link ListedPages} would take too much memory. */
+    /** For larger files (above 64 GiB), {@link StoredFreelistMirror} would take too much memory. */
     private static final long LISTED_PAGES_MAX = 1 << 24;
 
     /** The runs reserved for the stored list. The second one has the newer list. */
@@ -79,7 +86,7 @@ public final class BitmapFreelist extends Freelist {
     private long cursor = 2;
 
     /** There is no free run of this many pages, apart from the reserved ones. */
-    private long absentRunPages = 1;
+    private long unavailableRunLength = 1;
 
     /** Whether the current commit extends the file. */
     private boolean growing;
@@ -91,16 +98,16 @@ public final class BitmapFreelist extends Freelist {
      * Whether any allocation has needed several pages. If so, commits no longer skip single free
      * pages, because that would use up the runs.
      */
-    private boolean needsRuns;
+    private boolean hasMultiPageAllocations;
 
     /**
      * The content of the stored list. It is null until the list is first written, and whenever it
      * must be rebuilt.
      */
-    private @Nullable ListedPages listed;
+    private @Nullable StoredFreelistMirror storedList;
 
     /** Whether the set of pages has changed since the last commit. */
-    private boolean listTouched;
+    private boolean hasStoredListChanged;
 
     /** A run reserved for the stored list. */
     private static final class ListRun {
@@ -122,7 +129,7 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
-    public void prepare(long pages, long spareMax) {
+    public void prepare(long pages, long sparePagesMax) {
         growing = false;
         avoidsSinglePages = false;
         if (pages <= 1) {
@@ -133,29 +140,29 @@ public final class BitmapFreelist extends Freelist {
             cursor = first;
         } else {
             avoidsSinglePages =
-                    !needsRuns
+                    !hasMultiPageAllocations
                             && pages > SLACK_PAGES
                             && freeCount() >= pages * FREE_PER_NEEDED_PAGE;
             growing =
-                    freeCount() <= spareMax
-                            && piecesFor(pages) * PAGES_PER_PIECE > pages + SLACK_PAGES;
+                    freeCount() <= sparePagesMax
+                            && countRunsFor(pages) * PAGES_PER_WRITE_MIN > pages + SLACK_PAGES;
         }
     }
 
     /** How many separate runs a commit would use if it took the next free pages. */
-    private long piecesFor(long pages) {
+    private long countRunsFor(long pages) {
         // Pages that the free ones cannot cover extend the file, as one piece.
         long pieces = pages > freeCount() ? 1 : 0;
         long rest = Math.min(pages, freeCount());
-        long start = free().next(cursor);
+        long start = freeSet().next(cursor);
         while (rest > 0) {
             if (start == 0) {
-                start = free().next(2);
+                start = freeSet().next(2);
             }
-            long end = free().nextAbsent(start, start + rest);
+            long end = freeSet().nextAbsent(start, start + rest);
             rest -= end - start;
             pieces++;
-            start = free().next(end);
+            start = freeSet().next(end);
         }
         return pieces;
     }
@@ -173,16 +180,16 @@ public final class BitmapFreelist extends Freelist {
     /** Returns the first page of the run; 0 if there is none, or if the file should grow. */
     @Override
     long take(long pages) {
-        needsRuns |= pages > 1;
+        hasMultiPageAllocations |= pages > 1;
         return takeNext(pages);
     }
 
     private long takeNext(long pages) {
-        if (growing || pages > freeCount() || pages >= absentRunPages) {
+        if (growing || pages > freeCount() || pages >= unavailableRunLength) {
             return 0;
         }
         long first = 0;
-        if (pages == 1 && avoidsSinglePages && !free().contains(cursor)) {
+        if (pages == 1 && avoidsSinglePages && !freeSet().contains(cursor)) {
             first = nextRun(/* pages= */ 2);
         }
         if (first == 0) {
@@ -202,13 +209,13 @@ public final class BitmapFreelist extends Freelist {
             first = search(/* from= */ 2, pages);
         }
         if (first == 0) {
-            absentRunPages = Math.min(absentRunPages, pages);
+            unavailableRunLength = Math.min(unavailableRunLength, pages);
         }
         return first;
     }
 
     @Override
-    public long listPages(long needed) {
+    public long pagesForStoredList(long needed) {
         for (ListRun run : listRuns) {
             boolean fits = run.length() >= needed && run.length() <= 2 * needed + SLACK_PAGES;
             if (fits && isFree(run)) {
@@ -219,11 +226,11 @@ public final class BitmapFreelist extends Freelist {
     }
 
     private boolean isFree(ListRun run) {
-        return free().nextAbsent(run.first, run.end) == run.end;
+        return freeSet().nextAbsent(run.first, run.end) == run.end;
     }
 
     @Override
-    long takeForList(long pages) {
+    long takeForStoredList(long pages) {
         for (ListRun run : listRuns) {
             if (run.length() == pages && isFree(run)) {
                 return removeFromFree(run.first, pages);
@@ -233,7 +240,7 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
-    public void setAsideForList(long first, long pages) {
+    public void reserveForStoredList(long first, long pages) {
         ListRun older = listRuns[0];
         ListRun newer = listRuns[1];
         // After a rollback, the list may start on the same page again, with another length.
@@ -247,61 +254,61 @@ public final class BitmapFreelist extends Freelist {
         listRuns[1] = run;
     }
 
-    // ---------------------------------------------------------------- the persisted list
+    // ---------------------------------------------------------------- the stored list
 
     @Override
-    void listed(long page) {
-        listTouched = true;
-        if (listed != null) {
-            listed.add(page);
+    void onAddedToStoredList(long page) {
+        hasStoredListChanged = true;
+        if (storedList != null) {
+            storedList.add(page);
         }
     }
 
     @Override
-    void unlisted(long page) {
-        listTouched = true;
-        if (listed != null) {
-            listed.remove(page);
+    void onRemovedFromStoredList(long page) {
+        hasStoredListChanged = true;
+        if (storedList != null) {
+            storedList.remove(page);
         }
     }
 
     @Override
-    void listRolledBack() {
-        if (listTouched) {
-            listed = null;
-            listTouched = false;
+    void onRollback() {
+        if (hasStoredListChanged) {
+            storedList = null;
+            hasStoredListChanged = false;
         }
     }
 
     @Override
-    public void listCommitted() {
+    public void onStoredListCommitted() {
         listRuns[1].stale.clear();
-        listTouched = false;
+        hasStoredListChanged = false;
     }
 
     @Override
-    public void writeList(long first, long pages, int pageSize, RunPieces target) {
+    public void writeStoredList(long first, long pages, int pageSize, PageBuffers target) {
         ListRun run = listRuns[1];
         Check.that(
                 run.first == first && run.length() == pages,
                 "the freelist was not allocated at page %d",
                 first);
         if (freeOrPending().end() > LISTED_PAGES_MAX) {
-            listed = null;
-            super.writeList(first, pages, pageSize, target);
+            storedList = null;
+            super.writeStoredList(first, pages, pageSize, target);
             return;
         }
-        ListedPages slots = updateStoredList(pageSize);
-        if (piecesOf(run.stale) > LIST_PIECES_MAX) {
-            slots = rebuildStoredList(pageSize);
+        StoredFreelistMirror list = updateStoredList(pageSize);
+        if (countWrites(run.stale) > LIST_WRITES_MAX) {
+            list = rebuildStoredList(pageSize);
         }
         run.stale.set(0); // always write the first page, whose header has the count and the page id
         for (int start = 0; start >= 0; ) {
-            int end = pieceEnd(run.stale, start);
-            MemorySegment piece = target.piece(first + start, end - start);
-            slots.copyTo(piece, start);
+            int end = endOfWrite(run.stale, start);
+            MemorySegment piece = target.bufferFor(first + start, end - start);
+            list.copyTo(piece, start);
             if (start == 0) {
-                FreelistPage.writeHeader(piece, 0, first, /* overflow= */ pages - 1, slots.size());
+                FreelistPage.writeHeader(piece, 0, first, /* overflow= */ pages - 1, list.size());
             }
             start = run.stale.nextSetBit(end);
         }
@@ -311,37 +318,37 @@ public final class BitmapFreelist extends Freelist {
      * Applies this commit's changes to the stored list, and marks the changed pages as outdated in
      * both runs.
      */
-    private ListedPages updateStoredList(int pageSize) {
-        ListedPages slots = listed;
-        if (slots == null) {
+    private StoredFreelistMirror updateStoredList(int pageSize) {
+        StoredFreelistMirror list = storedList;
+        if (list == null) {
             return rebuildStoredList(pageSize);
         }
         BitSet changed = new BitSet();
-        // This commit takes one of the reserved runs, so that its pages leave the list, and frees
-        // the other one. If their pages swap places in the list, they always change the same part
-        // of the list.
-        slots.settle(page -> endOfListRunWithin(page, page + 1) != 0, changed);
+        // This commit takes one reserved run, whose pages leave the list, and frees the other,
+        // whose pages join it. Put the joining pages at the list positions of the leaving ones, so
+        // that this exchange always changes the same part of the list.
+        list.applyChanges(page -> endOfOverlappingListRun(page, page + 1) != 0, changed);
         for (ListRun run : listRuns) {
             run.stale.or(changed); // may include pages that this run does not have
             run.stale.clear(Math.toIntExact(run.length()), Integer.MAX_VALUE);
         }
-        return slots;
+        return list;
     }
 
     /** Rebuilds the stored list in ascending order, and marks both runs as wholly outdated. */
-    private ListedPages rebuildStoredList(int pageSize) {
-        ListedPages slots = new ListedPages(freeOrPending(), pageSize);
+    private StoredFreelistMirror rebuildStoredList(int pageSize) {
+        StoredFreelistMirror list = new StoredFreelistMirror(freeOrPending(), pageSize);
         for (ListRun run : listRuns) {
             run.markAllStale();
         }
-        listed = slots;
-        return slots;
+        storedList = list;
+        return list;
     }
 
-    private static int piecesOf(BitSet stale) {
+    private static int countWrites(BitSet stale) {
         int pieces = 0;
         for (int start = stale.nextSetBit(0); start >= 0; pieces++) {
-            start = stale.nextSetBit(pieceEnd(stale, start));
+            start = stale.nextSetBit(endOfWrite(stale, start));
         }
         return pieces;
     }
@@ -350,7 +357,7 @@ public final class BitmapFreelist extends Freelist {
      * Given the start of a group of stale pages, finds the end of the range that is best written at
      * once.
      */
-    private static int pieceEnd(BitSet stale, int start) {
+    private static int endOfWrite(BitSet stale, int start) {
         int end = stale.nextClearBit(start);
         int next = stale.nextSetBit(end);
         while (next >= 0 && next - end <= LIST_GAP_MAX) {
@@ -364,22 +371,22 @@ public final class BitmapFreelist extends Freelist {
      * Finds the first run of this length that begins at or after {@code from}; 0 if there is none.
      */
     private long search(long from, long pages) {
-        if (pages >= absentRunPages) {
+        if (pages >= unavailableRunLength) {
             return 0;
         }
-        long start = free().findRun(from, pages);
+        long start = freeSet().findRun(from, pages);
         while (start != 0) {
-            long reservedEnd = endOfListRunWithin(start, start + pages);
+            long reservedEnd = endOfOverlappingListRun(start, start + pages);
             if (reservedEnd == 0) {
                 return start;
             }
-            start = free().findRun(reservedEnd, pages);
+            start = freeSet().findRun(reservedEnd, pages);
         }
         return 0;
     }
 
     /** The end of the reserved run that overlaps this range; 0 if there is none. */
-    private long endOfListRunWithin(long start, long end) {
+    private long endOfOverlappingListRun(long start, long end) {
         for (ListRun run : listRuns) {
             if (run.first < end && start < run.end) {
                 return run.end;
@@ -389,15 +396,15 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
-    void becameFree(long[] pages) {
+    void onBecameFree(long[] pages) {
         // Each freed page may have created a run of a length that was missing. Measure each run
         // once.
         long measuredEnd = 0;
         for (long page : pages) {
             if (page >= measuredEnd) {
-                long start = free().runStart(page);
-                measuredEnd = free().nextAbsent(page, Long.MAX_VALUE);
-                absentRunPages = Math.max(absentRunPages, measuredEnd - start + 1);
+                long start = freeSet().runStart(page);
+                measuredEnd = freeSet().nextAbsent(page, Long.MAX_VALUE);
+                unavailableRunLength = Math.max(unavailableRunLength, measuredEnd - start + 1);
             }
         }
     }
@@ -417,7 +424,7 @@ public final class BitmapFreelist extends Freelist {
         cursor = 2;
         growing = false;
         avoidsSinglePages = false;
-        listed = null;
+        storedList = null;
         for (ListRun run : listRuns) {
             run.first = 0;
             run.end = 0;

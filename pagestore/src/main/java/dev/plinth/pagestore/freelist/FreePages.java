@@ -19,28 +19,28 @@ import java.util.Arrays;
  */
 public final class FreePages {
     private final Pages pages;
-    private final MemorySegment map;
-    private final long[] reached;
+    private final MemorySegment mappedFile;
+    private final long[] reachedBitmap;
     private long reachedCount;
 
     private FreePages(Pages pages) {
         this.pages = pages;
-        this.map = pages.map();
-        this.reached = new long[Math.toIntExact((pages.readableEnd() >>> 6) + 1)];
+        this.mappedFile = pages.map();
+        this.reachedBitmap = new long[Math.toIntExact((pages.readableEnd() >>> 6) + 1)];
     }
 
     /** The free pages' ids in ascending order. */
     public static long[] of(Meta meta, Pages pages) {
         return meta.isFreelistPersisted()
-                ? sortedWithoutDuplicates(meta, pages)
-                : unreachable(meta, pages);
+                ? readValidatedList(meta, pages)
+                : findUnreachable(meta, pages);
     }
 
     /**
      * Returns the free pages in ascending order, and skips duplicates and impossible ids instead of
      * throwing. This is for reading damaged files.
      */
-    public static long[] plausible(Meta meta, Pages pages) {
+    public static long[] ignoringInvalidIds(Meta meta, Pages pages) {
         return Arrays.stream(forCheck(meta, pages))
                 .filter(page -> page >= 2 && page < meta.highWaterMark())
                 .distinct()
@@ -53,9 +53,9 @@ public final class FreePages {
      */
     public static long[] forCheck(Meta meta, Pages pages) {
         if (!meta.isFreelistPersisted()) {
-            return unreachable(meta, pages);
+            return findUnreachable(meta, pages);
         }
-        long[] ids = persisted(meta, pages);
+        long[] ids = readStoredList(meta, pages);
         Arrays.sort(ids);
         return ids;
     }
@@ -66,11 +66,11 @@ public final class FreePages {
      * @throws DatabaseException.Corrupted if the page is not a free list, or claims more ids than
      *     it has room for
      */
-    public static long[] persisted(Meta meta, Pages pages) {
+    public static long[] readStoredList(Meta meta, Pages pages) {
         long page = meta.freelist();
-        long offset = pages.validateRun(page);
-        MemorySegment map = pages.map();
-        int flags = PageHeader.flags(map, offset);
+        long offset = pages.validateRunHeader(page);
+        MemorySegment mappedFile = pages.map();
+        int flags = PageHeader.flags(mappedFile, offset);
         if (flags != PageHeader.FREELIST) {
             throw pages.corrupted(
                     page,
@@ -79,19 +79,20 @@ public final class FreePages {
                             + ", page type is "
                             + PageHeader.typeName(flags));
         }
-        long count = FreelistPage.count(map, offset);
+        long count = FreelistPage.count(mappedFile, offset);
         long room = pages.runLength(offset) * pages.pageSize();
         if (count < 0 || count > room / Long.BYTES || FreelistPage.sizeOf(count) > room) {
             throw pages.corrupted(
                     page, "freelist claims " + Long.toUnsignedString(count) + " pages");
         }
         long[] ids = new long[(int) count];
-        MemorySegment.copy(map, Bytes.LONG, FreelistPage.ids(map, offset), ids, 0, ids.length);
+        MemorySegment.copy(
+                mappedFile, Bytes.LONG, FreelistPage.ids(mappedFile, offset), ids, 0, ids.length);
         return ids;
     }
 
-    private static long[] sortedWithoutDuplicates(Meta meta, Pages pages) {
-        long[] ids = persisted(meta, pages);
+    private static long[] readValidatedList(Meta meta, Pages pages) {
+        long[] ids = readStoredList(meta, pages);
         Arrays.sort(ids);
         for (int i = 0; i < ids.length; i++) {
             if (ids[i] < 2 || ids[i] >= meta.highWaterMark()) {
@@ -106,14 +107,14 @@ public final class FreePages {
         return ids;
     }
 
-    private static long[] unreachable(Meta meta, Pages pages) {
+    private static long[] findUnreachable(Meta meta, Pages pages) {
         if (pages.readableEnd() != meta.highWaterMark()) {
             throw pages.corrupted(pages.readableEnd(), "page beyond the end of the file");
         }
         FreePages walk = new FreePages(pages);
         walk.markTree(meta.root(), /* depth= */ 0);
-        long total = meta.highWaterMark() - 2 - walk.reachedCount;
-        long[] free = new long[Math.toIntExact(total)];
+        long freeCount = meta.highWaterMark() - 2 - walk.reachedCount;
+        long[] free = new long[Math.toIntExact(freeCount)];
         int at = 0;
         for (long page = 2; page < meta.highWaterMark(); page++) {
             if (!walk.isReached(page)) {
@@ -124,35 +125,35 @@ public final class FreePages {
     }
 
     private boolean isReached(long page) {
-        return (reached[(int) (page >>> 6)] & 1L << page) != 0;
+        return (reachedBitmap[(int) (page >>> 6)] & 1L << page) != 0;
     }
 
     private void markTree(long page, int depth) {
         long offset = pages.locate(page);
-        if (depth > Pages.PATH_MAX) {
+        if (depth > Pages.NESTED_DEPTH_MAX) {
             throw pages.corrupted(page, "tree too deep: its pages form a cycle");
         }
         mark(page, pages.runLength(offset));
-        int count = PageHeader.count(map, offset);
-        if (PageHeader.isLeaf(map, offset)) {
+        int count = PageHeader.count(mappedFile, offset);
+        if (PageHeader.isLeaf(mappedFile, offset)) {
             for (int i = 0; i < count; i++) {
                 long element = LeafPage.element(offset, i);
-                if (LeafPage.isBucket(map, element)) {
+                if (LeafPage.isBucket(mappedFile, element)) {
                     markNestedBucket(page, element, depth);
                 }
             }
         } else {
             for (int i = 0; i < count; i++) {
-                markTree(BranchPage.child(map, BranchPage.element(offset, i)), depth + 1);
+                markTree(BranchPage.child(mappedFile, BranchPage.element(offset, i)), depth + 1);
             }
         }
     }
 
     private void markNestedBucket(long page, long element, int depth) {
-        if (LeafPage.valueSize(map, element) < BucketHeader.SIZE) {
+        if (LeafPage.valueSize(mappedFile, element) < BucketHeader.SIZE) {
             throw pages.corrupted(page, "bucket value is shorter than its header");
         }
-        long root = BucketHeader.root(map, LeafPage.valueOffset(map, element));
+        long root = BucketHeader.root(mappedFile, LeafPage.valueOffset(mappedFile, element));
         if (root != 0) { // otherwise, the bucket is stored in this page
             markTree(root, depth + 1);
         }
@@ -163,7 +164,7 @@ public final class FreePages {
             if (page < 2 || isReached(page)) {
                 throw pages.corrupted(page, "page " + page + ": multiple references");
             }
-            reached[(int) (page >>> 6)] |= 1L << page;
+            reachedBitmap[(int) (page >>> 6)] |= 1L << page;
         }
         reachedCount += runLength;
     }

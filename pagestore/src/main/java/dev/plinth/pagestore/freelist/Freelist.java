@@ -16,8 +16,8 @@ import java.util.TreeMap;
  *
  * <p>For each allocated page, the list remembers which transaction allocated it. If a page was both
  * allocated and freed between two open snapshots, neither of them can see it. So it becomes free
- * immediately, even if an old reader stays open for hours. In a database with checkpoints, the
- * durable state counts as such a reader.
+ * immediately, even if an old reader stays open for hours. If the database syncs only at
+ * checkpoints, the state of the last checkpoint counts as a snapshot too.
  *
  * <p>Subclasses choose among the free pages. Owned by the writer.
  */
@@ -34,7 +34,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     private final LongLongMap allocatedBy = new LongLongMap();
 
     private final PageSet freeOrPending = new PageSet();
-    private final PageSet free = new PageSet();
+    private final PageSet freeSet = new PageSet();
     private long freeCount;
     private long pendingCount;
     private int nextPruneSize = PRUNE_SIZE_MIN;
@@ -58,36 +58,36 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     }
 
     /** The free pages. Subclasses only read the set. */
-    final PageSet free() {
-        return free;
+    final PageSet freeSet() {
+        return freeSet;
     }
 
     /** Allocates a run of pages. Returns 0 if there is no run of that length. */
-    abstract long take(long pages);
+    abstract long take(long pageCount);
 
     /** Removes a run from the free pages, and returns its first page. */
-    final long removeFromFree(long first, long pages) {
-        for (long page = first; page < first + pages; page++) {
-            free.remove(page);
+    final long removeFromFree(long first, long pageCount) {
+        for (long page = first; page < first + pageCount; page++) {
+            freeSet.remove(page);
         }
-        freeCount -= pages;
+        freeCount -= pageCount;
         return first;
     }
 
     /** Adds pages, in ascending order. */
     private void addFree(long[] pages) {
         for (long page : pages) {
-            Check.that(free.add(page), "page %d is free twice", page);
+            Check.that(freeSet.add(page), "page %d is free twice", page);
         }
         freeCount += pages.length;
-        becameFree(pages);
+        onBecameFree(pages);
     }
 
     /** Called after these pages, in ascending order, were added to the free ones. */
-    abstract void becameFree(long[] pages);
+    abstract void onBecameFree(long[] pages);
 
     /** Whether there is a free run of this length that ends at or before a page. */
-    public abstract boolean hasRunBelow(long end, long pages);
+    public abstract boolean hasRunBelow(long end, long pageCount);
 
     /**
      * Makes the following allocations use the lowest pages. The default does nothing, which suits a
@@ -98,9 +98,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     /**
      * Announces that a commit will allocate about this many pages, preferably adjacent ones.
      *
-     * @param spareMax the file may grow instead, as long as at most this many pages are free
+     * @param sparePagesMax the file may grow instead, as long as at most this many pages are free
      */
-    public void prepare(long pages, long spareMax) {}
+    public void prepare(long pageCount, long sparePagesMax) {}
 
     /** Whether {@link #prepare} has chosen to extend the file in place of using free pages. */
     public boolean isGrowing() {
@@ -111,17 +111,19 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     public void stopGrowing() {}
 
     /** How many pages to allocate for a stored list that needs at least {@code needed}. */
-    public long listPages(long needed) {
+    public long pagesForStoredList(long needed) {
         return needed;
     }
 
     /** Allocates a run for the stored list. Returns 0 if there is none. */
-    long takeForList(long pages) {
-        return take(pages);
+    long takeForStoredList(long pageCount) {
+        return take(pageCount);
     }
 
-    /** Reserves a run that contains the stored list now, so that it can be used again. */
-    public void setAsideForList(long first, long pages) {}
+    /**
+     * Reserves the run that now holds the stored list, so that a later stored list can reuse it.
+     */
+    public void reserveForStoredList(long first, long pageCount) {}
 
     /**
      * Removes the free pages at the end of the file, which is about to be truncated.
@@ -130,18 +132,18 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      */
     public final long trim(long end) {
         long newEnd = end;
-        while (free.contains(newEnd - 1)) {
+        while (freeSet.contains(newEnd - 1)) {
             newEnd--;
         }
         for (long page = newEnd; page < end; page++) {
-            unlist(page);
+            removeFromStoredList(page);
         }
         return removeFromFree(newEnd, end - newEnd);
     }
 
     /** The free pages, in ascending order. */
     public final long[] freePages() {
-        return free.toArray();
+        return freeSet.toArray();
     }
 
     /** Number of pages that wait for readers. */
@@ -149,14 +151,14 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         return pendingCount;
     }
 
-    public final boolean contains(long page) {
+    public final boolean isFreeOrPending(long page) {
         return freeOrPending.contains(page);
     }
 
     /** Replaces the free pages with these, which must be ascending, unique and not pending. */
     public final void load(long[] pages) {
         freeOrPending.clear();
-        free.clear();
+        freeSet.clear();
         freeCount = 0;
         preferLowest();
         for (long page : pages) {
@@ -172,13 +174,13 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
 
     /** Replaces the free pages as {@link #load} does, but skips pages that are pending. */
     public final void reload(long[] pages) {
-        PageSet held = new PageSet();
+        PageSet pendingSet = new PageSet();
         for (Pending entry : pending.values()) {
             for (int i = 0; i < entry.pages.size(); i++) {
-                held.add(entry.pages.get(i));
+                pendingSet.add(entry.pages.get(i));
             }
         }
-        load(Arrays.stream(pages).filter(page -> !held.contains(page)).toArray());
+        load(Arrays.stream(pages).filter(page -> !pendingSet.contains(page)).toArray());
     }
 
     /**
@@ -186,24 +188,24 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      *
      * @return the first page, or 0 if the file has to grow
      */
-    public final long allocate(long txid, long pages) {
-        return pages == 0 ? 0 : recordAllocation(txid, take(pages), pages);
+    public final long allocate(long txid, long pageCount) {
+        return pageCount == 0 ? 0 : recordAllocation(txid, take(pageCount), pageCount);
     }
 
     /** Allocates the run for the stored list. Returns 0 if the file has to grow. */
-    public final long allocateForList(long txid, long pages) {
-        return recordAllocation(txid, takeForList(pages), pages);
+    public final long allocateForStoredList(long txid, long pageCount) {
+        return recordAllocation(txid, takeForStoredList(pageCount), pageCount);
     }
 
-    private long recordAllocation(long txid, long first, long pages) {
+    private long recordAllocation(long txid, long first, long pageCount) {
         if (first == 0) {
             return 0;
         }
         if (first <= 1) {
             throw new IllegalStateException("invalid page allocation: " + first);
         }
-        for (long page = first; page < first + pages; page++) {
-            unlist(page);
+        for (long page = first; page < first + pageCount; page++) {
+            removeFromStoredList(page);
         }
         allocatedBy.put(first, txid);
         return first;
@@ -215,9 +217,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     }
 
     /** Makes a run from {@link #allocate} free again, after its transaction has failed. */
-    public final void giveBack(long first, long pages) {
+    public final void giveBack(long first, long pageCount) {
         allocatedBy.remove(first);
-        long[] run = new long[Math.toIntExact(pages)];
+        long[] run = new long[Math.toIntExact(pageCount)];
         for (int i = 0; i < run.length; i++) {
             run[i] = first + i;
             freeOrPending.add(first + i);
@@ -225,49 +227,45 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         addFree(run);
     }
 
-    /**
-     * Marks a run of the committed state as unused in the state that this transaction will commit.
-     */
-    public final void free(long txid, long first, long pages) {
+    /** Makes a run of the committed state pending, because this transaction no longer uses it. */
+    public final void free(long txid, long first, long pageCount) {
         if (first <= 1) {
             throw new IllegalStateException("cannot free page 0 or 1: " + first);
         }
         Pending entry = pending.computeIfAbsent(txid, _ -> new Pending());
         long allocatingTxid = allocatedBy.remove(first);
         Check.that(allocatingTxid != txid, "page %d was allocated by the same transaction", first);
-        for (long page = first; page < first + pages; page++) {
+        for (long page = first; page < first + pageCount; page++) {
             if (!freeOrPending.add(page)) {
                 throw new IllegalStateException("page " + page + " already freed");
             }
-            listed(page);
+            onAddedToStoredList(page);
             entry.pages.add(page);
             entry.allocatedBy.add(allocatingTxid);
         }
-        pendingCount += pages;
+        pendingCount += pageCount;
     }
 
-    private void unlist(long page) {
+    private void removeFromStoredList(long page) {
         freeOrPending.remove(page);
-        unlisted(page);
+        onRemovedFromStoredList(page);
     }
 
-    /** Called when the stored list gains a page. */
-    void listed(long page) {}
+    void onAddedToStoredList(long page) {}
 
-    /** Called when the stored list loses a page. */
-    void unlisted(long page) {}
+    void onRemovedFromStoredList(long page) {}
 
     /** Forgets all changes to the stored list since the last commit. */
-    void listRolledBack() {}
+    void onRollback() {}
 
     /** Confirms that the list last written belongs to a committed state. */
-    public void listCommitted() {}
+    public void onStoredListCommitted() {}
 
     /**
      * Undoes the frees of a transaction. The caller must {@link #giveBack} what it has allocated.
      */
     public final void rollback(long txid) {
-        listRolledBack();
+        onRollback();
         Pending entry = pending.remove(txid);
         if (entry != null) {
             for (int i = 0; i < entry.pages.size(); i++) {
@@ -291,7 +289,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     public final void releasePending(long[] snapshots) {
         if (snapshots.length == 0) {
             releaseUpTo(Long.MAX_VALUE);
-            prune(Long.MAX_VALUE);
+            forgetOldAllocations(Long.MAX_VALUE);
             return;
         }
         long begin = snapshots[0];
@@ -299,7 +297,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             releaseUpTo(
                     begin - extraPendingTransactions()); // freed before the oldest reader's state
         }
-        prune(begin);
+        forgetOldAllocations(begin);
         // No reader can see a page that was both allocated and freed between two snapshots.
         for (long snapshot : snapshots) {
             // Avoid an underflow if a reader uses state 0.
@@ -310,12 +308,12 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     }
 
     /**
-     * Returns 1 to keep the pages that one more transaction has freed pending, as bbolt does;
-     * otherwise 0.
+     * For how many more transactions than necessary freed pages stay pending: 1 to behave like
+     * bbolt, otherwise 0.
      */
     abstract int extraPendingTransactions();
 
-    /** Makes the pages free that the transactions up to this id have freed. */
+    /** Releases the pending pages of the transactions up to this id. */
     private void releaseUpTo(long txidMax) {
         var released = pending.headMap(txidMax, true);
         if (released.isEmpty()) {
@@ -332,7 +330,8 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     }
 
     /**
-     * Makes the pages free that were both allocated and freed by the transactions in this range.
+     * Releases the pending pages that were both allocated and freed by the transactions in this
+     * range.
      */
     private void releaseRange(long begin, long end) {
         if (begin > end) {
@@ -376,7 +375,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     }
 
     /** Forgets who allocated the pages before the oldest snapshot, which no longer matters. */
-    private void prune(long oldestSnapshot) {
+    private void forgetOldAllocations(long oldestSnapshot) {
         if (allocatedBy.size() > nextPruneSize) {
             allocatedBy.removeValuesBelow(oldestSnapshot);
             nextPruneSize = Math.max(PRUNE_SIZE_MIN, allocatedBy.size() * 2);
@@ -392,25 +391,25 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         return freeOrPending;
     }
 
-    /** Receives the parts of a run that need to be written. */
+    /** Supplies the memory for the parts of a run that need to be written. */
     @FunctionalInterface
-    public interface RunPieces {
+    public interface PageBuffers {
         /** Returns memory for some pages of the run; the caller fills it immediately. */
-        MemorySegment piece(long firstPage, long pages);
+        MemorySegment bufferFor(long firstPage, long pageCount);
     }
 
     /**
      * Writes the stored list, {@link #freeAndPendingPages}, to a run that was allocated for it. It
      * may skip parts that the run already contains.
      */
-    public void writeList(long first, long pages, int pageSize, RunPieces target) {
-        MemorySegment run = target.piece(first, pages);
+    public void writeStoredList(long first, long pageCount, int pageSize, PageBuffers target) {
+        MemorySegment run = target.bufferFor(first, pageCount);
         long count = freeCount() + pendingCount;
-        FreelistPage.writeHeader(run, 0, first, /* overflow= */ pages - 1, count);
-        long ids = FreelistPage.idsStart(count);
-        long written = freeOrPending.copyTo(run, ids);
+        FreelistPage.writeHeader(run, 0, first, /* overflow= */ pageCount - 1, count);
+        long idsOffset = FreelistPage.idsStart(count);
+        long written = freeOrPending.copyTo(run, idsOffset);
         Check.that(written == count, "the freelist has %d pages instead of %d", written, count);
-        run.asSlice(ids + count * Long.BYTES).fill((byte) 0);
+        run.asSlice(idsOffset + count * Long.BYTES).fill((byte) 0);
     }
 
     /** Pending pages, sorted, by the transaction that freed them. For tests and tools. */

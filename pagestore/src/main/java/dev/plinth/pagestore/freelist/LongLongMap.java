@@ -57,7 +57,7 @@ final class LongLongMap {
             if (keys[slot] == 0) {
                 break;
             }
-            int home = home(keys[slot]);
+            int home = homeSlot(keys[slot]);
             // An entry must not move to a place before the one where its search starts.
             if (((slot - home) & mask) >= ((slot - empty) & mask)) {
                 keys[empty] = keys[slot];
@@ -119,7 +119,7 @@ final class LongLongMap {
     /** The slot with the key, or else the empty slot where it belongs. */
     private int find(long key) {
         int mask = keys.length - 1;
-        int slot = home(key);
+        int slot = homeSlot(key);
         while (keys[slot] != 0 && keys[slot] != key) {
             slot = (slot + 1) & mask;
         }
@@ -127,7 +127,7 @@ final class LongLongMap {
     }
 
     /** The slot where the search for a key starts, by Fibonacci hashing. */
-    private int home(long key) {
+    private int homeSlot(long key) {
         long mixed = key * 0x9E3779B97F4A7C15L;
         return (int) (mixed >>> 32) & (keys.length - 1);
     }

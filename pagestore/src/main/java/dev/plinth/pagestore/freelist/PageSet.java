@@ -79,7 +79,7 @@ final class PageSet {
         return limit;
     }
 
-    /** The start of the run of members that contains this one. */
+    /** The first page of the run that contains {@code page}, which must be in the set. */
     long runStart(long page) {
         int word = (int) (page >>> 6);
         long absent = ~words[word] & ~(-1L << page);
@@ -93,39 +93,40 @@ final class PageSet {
     }
 
     /**
-     * The first run of {@code pages} members that begins at or after a page; 0 if there is none.
+     * The start of the first run of {@code length} members at or after {@code from}; 0 if there is
+     * none.
      */
-    long findRun(long from, long pages) {
-        Check.that(pages > 0, "a run of %d pages", pages);
-        long runBefore = 0; // number of members directly before the current word
+    long findRun(long from, long length) {
+        Check.that(length > 0, "a run of %d pages", length);
+        long membersBefore = 0; // number of members directly before the current word
         int first = (int) (from >>> 6);
         for (int i = first; i < words.length; i++) {
             long word = i == first ? words[i] & -1L << from : words[i];
             if (word == 0) {
-                runBefore = 0;
+                membersBefore = 0;
                 continue;
             }
             long lowMembers = Long.numberOfTrailingZeros(~word);
-            if (runBefore + lowMembers >= pages) {
-                return ((long) i << 6) - runBefore;
+            if (membersBefore + lowMembers >= length) {
+                return ((long) i << 6) - membersBefore;
             }
             if (lowMembers == 64) {
-                runBefore += 64;
+                membersBefore += 64;
                 continue;
             }
-            if (pages < 64) {
-                long starts = starts(word, (int) pages);
+            if (length < 64) {
+                long starts = runStarts(word, (int) length);
                 if (starts != 0) {
                     return ((long) i << 6) + Long.numberOfTrailingZeros(starts);
                 }
             }
-            runBefore = Long.numberOfLeadingZeros(~word);
+            membersBefore = Long.numberOfLeadingZeros(~word);
         }
         return 0;
     }
 
     /** The bits of a word at which a run of this length begins. */
-    private static long starts(long word, int length) {
+    private static long runStarts(long word, int length) {
         long starts = word;
         int covered = 1; // each bit of starts begins a run of at least this length
         while (covered < length) {

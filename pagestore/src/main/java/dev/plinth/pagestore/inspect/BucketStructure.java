@@ -30,7 +30,7 @@ public record BucketStructure(byte[] name, long keyCount, List<BucketStructure> 
         }
         List<BucketStructure> children = new ArrayList<>();
         long[] keys = new long[1];
-        walk.entries(
+        walk.forEachElement(
                 root,
                 entry -> {
                     if (entry.isBucket()) {

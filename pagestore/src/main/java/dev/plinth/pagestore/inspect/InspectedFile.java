@@ -40,7 +40,7 @@ public final class InspectedFile implements AutoCloseable {
         this.pageFile = pageFile;
         this.meta = pageFile.readMetas().active(pageFile.path());
         // The file remembers with one bit per page which pages have passed validation.
-        pageFile.checked().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
+        pageFile.checkedPages().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         this.pages = pageFile.pages(meta.highWaterMark());
     }
 
@@ -118,8 +118,8 @@ public final class InspectedFile implements AutoCloseable {
      */
     public void check(CheckOptions options, Consumer<Finding> findings) {
         long[] free = loadedFreePages();
-        // The checksums are not loaded earlier, so that until now the other methods can show
-        // damaged pages.
+        // Load the checksums only now. Without them, the other methods can still show damaged
+        // pages.
         try {
             pageFile.savedSums().load(/* isWritable= */ false);
         } catch (IOException e) {
@@ -127,20 +127,20 @@ public final class InspectedFile implements AutoCloseable {
         }
         // Forget which pages have passed validation, so that they are compared with their checksums
         // too.
-        pageFile.checked().clear();
+        pageFile.checkedPages().clear();
         new ConsistencyChecker(pages, meta, free, options, findings).run();
     }
 
     /**
-     * Passes a description of each page to {@code rows}, in order of ids. Overflow pages are
+     * Passes a description of each page to {@code consumer}, in order of ids. Overflow pages are
      * skipped, because they belong to the page before them.
      */
-    public void forEachPage(Consumer<PageInfo> rows) {
+    public void forEachPage(Consumer<PageInfo> consumer) {
         long page = 0;
         while (Long.compareUnsigned(page, meta.highWaterMark()) < 0) {
-            PageInfo row = row(page);
-            rows.accept(row);
-            page += row.isFree() ? 1 : 1 + row.overflow();
+            PageInfo info = row(page);
+            consumer.accept(info);
+            page += info.isFree() ? 1 : 1 + info.overflow();
         }
     }
 
@@ -169,7 +169,7 @@ public final class InspectedFile implements AutoCloseable {
     public List<byte[]> topLevelBuckets() {
         List<byte[]> names = new ArrayList<>();
         new TreeWalk(pages)
-                .entries(
+                .forEachElement(
                         TreeWalk.Root.at(meta.root()),
                         entry -> {
                             if (entry.isBucket()) {
@@ -195,7 +195,7 @@ public final class InspectedFile implements AutoCloseable {
             return 0;
         }
         try {
-            return pages.runLength(pages.validateRun(meta.freelist()));
+            return pages.runLength(pages.validateRunHeader(meta.freelist()));
         } catch (DatabaseException.Corrupted e) {
             return 0;
         }

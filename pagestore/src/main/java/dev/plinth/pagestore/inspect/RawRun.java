@@ -77,7 +77,7 @@ public final class RawRun implements AutoCloseable {
     /** The key of an element in a leaf or branch. */
     public byte[] key(int index) {
         boolean isBranch = flags() == PageHeader.BRANCH;
-        long element = element(index);
+        long element = elementOffset(index);
         long offset =
                 isBranch
                         ? BranchPage.keyOffset(segment, element)
@@ -94,7 +94,7 @@ public final class RawRun implements AutoCloseable {
      * inline.
      */
     public byte[] value(int index) {
-        long element = element(index);
+        long element = elementOffset(index);
         long keyEnd =
                 LeafPage.keyOffset(segment, element)
                         + (LeafPage.keySize(segment, element) & 0xFFFF_FFFFL);
@@ -103,12 +103,12 @@ public final class RawRun implements AutoCloseable {
 
     /** Whether an element of a leaf is a bucket. */
     public boolean isBucket(int index) {
-        return LeafPage.isBucket(segment, element(index));
+        return LeafPage.isBucket(segment, elementOffset(index));
     }
 
     /** The flags of an element in a leaf. */
     public int elementFlags(int index) {
-        return LeafPage.flags(segment, element(index));
+        return LeafPage.flags(segment, elementOffset(index));
     }
 
     /**
@@ -135,7 +135,7 @@ public final class RawRun implements AutoCloseable {
 
     /** The child page of an element in a branch. */
     public long child(int index) {
-        return BranchPage.child(segment, element(index));
+        return BranchPage.child(segment, elementOffset(index));
     }
 
     /**
@@ -157,9 +157,10 @@ public final class RawRun implements AutoCloseable {
     }
 
     /**
-     * Returns the offset of an element's header. Branches and leaves have headers of the same size.
+     * Returns where an element's header begins. {@code LeafPage} also works for a branch, whose
+     * element headers have the same size.
      */
-    private long element(int index) {
+    private long elementOffset(int index) {
         long element = LeafPage.element(0, index);
         if (element + LeafPage.ELEMENT_SIZE > sizeBytes()) {
             throw new Corrupted(

@@ -1,6 +1,8 @@
 package dev.plinth.pagestore.inspect;
 
-/** Receives every page of all trees in a file once, see {@link InspectedFile#scanTrees}. */
+/**
+ * A visitor for {@link InspectedFile#scanTrees}. It receives each page of the file's trees once.
+ */
 public interface TreePages {
     /** Stands for the bucket that contains all top-level buckets. */
     int ROOT_BUCKET = -1;

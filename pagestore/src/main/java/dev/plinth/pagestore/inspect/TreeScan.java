@@ -68,7 +68,7 @@ final class TreeScan {
     private void visitBranch(long page, long offset, int bucket, int level) {
         int count = PageHeader.count(map, offset);
         long last = BranchPage.element(offset, count - 1);
-        long used = BranchPage.keyOffset(map, last) + BranchPage.keySize(map, last) - offset;
+        long usedBytes = BranchPage.keyOffset(map, last) + BranchPage.keySize(map, last) - offset;
         long overflow = PageHeader.overflow(map, offset);
         visitor.page(
                 new TreePage(
@@ -79,7 +79,7 @@ final class TreeScan {
                         count,
                         /* keys= */ 0,
                         overflow,
-                        used));
+                        usedBytes));
         for (int i = 0; i < count; i++) {
             visitPage(BranchPage.child(map, BranchPage.element(offset, i)), bucket, level + 1);
         }
@@ -91,10 +91,10 @@ final class TreeScan {
         for (int i = 0; i < count; i++) {
             buckets += LeafPage.isBucket(map, LeafPage.element(offset, i)) ? 1 : 0;
         }
-        long used = PageHeader.SIZE;
+        long usedBytes = PageHeader.SIZE;
         if (count > 0) {
             long last = LeafPage.element(offset, count - 1);
-            used = LeafPage.valueOffset(map, last) + LeafPage.valueSize(map, last) - offset;
+            usedBytes = LeafPage.valueOffset(map, last) + LeafPage.valueSize(map, last) - offset;
         }
         long overflow = PageHeader.overflow(map, offset);
         visitor.page(
@@ -106,7 +106,7 @@ final class TreeScan {
                         count,
                         count - buckets,
                         overflow,
-                        used));
+                        usedBytes));
         for (int i = 0; buckets > 0 && i < count; i++) {
             long element = LeafPage.element(offset, i);
             if (LeafPage.isBucket(map, element)) {
@@ -126,33 +126,33 @@ final class TreeScan {
             visitor.unreadable(page);
             return;
         }
-        long value = LeafPage.valueOffset(map, element);
-        long root = BucketHeader.root(map, value);
+        long valueOffset = LeafPage.valueOffset(map, element);
+        long root = BucketHeader.root(map, valueOffset);
         int inlineKeys = 0;
         if (root == 0) {
-            // The bucket is inline: the image of its only leaf follows its header in the value.
+            // The bucket is inline: its only leaf page follows its header in the value.
             try {
-                long image = value + BucketHeader.SIZE;
-                pages.validateInline(page, image, (long) valueSize - BucketHeader.SIZE);
-                inlineKeys = PageHeader.count(map, image);
+                long inlineLeafOffset = valueOffset + BucketHeader.SIZE;
+                pages.validateInline(page, inlineLeafOffset, (long) valueSize - BucketHeader.SIZE);
+                inlineKeys = PageHeader.count(map, inlineLeafOffset);
             } catch (Corrupted e) {
                 visitor.unreadable(page);
                 return;
             }
         }
-        int owner = parent;
+        int topLevelIndex = parent;
         if (parent == TreePages.ROOT_BUCKET) {
-            owner = topLevelBuckets++;
+            topLevelIndex = topLevelBuckets++;
             byte[] name =
                     Bytes.copy(
                             map, LeafPage.keyOffset(map, element), LeafPage.keySize(map, element));
-            visitor.topLevelBucket(owner, name, inlineKeys);
+            visitor.topLevelBucket(topLevelIndex, name, inlineKeys);
         } else {
-            visitor.nestedBucket(owner, inlineKeys);
+            visitor.nestedBucket(topLevelIndex, inlineKeys);
         }
         if (root != 0) {
             // Levels are counted from the root of the top-level bucket.
-            visitPage(root, owner, parent == TreePages.ROOT_BUCKET ? 0 : level + 1);
+            visitPage(root, topLevelIndex, parent == TreePages.ROOT_BUCKET ? 0 : level + 1);
         }
     }
 }

@@ -13,21 +13,21 @@ import java.util.function.Consumer;
 /**
  * Walks over the trees of buckets in the order of the elements on their pages, and reads as much as
  * possible of a damaged file. It treats a meta page or a free list page in a tree as a page without
- * elements, and tolerates keys that are out of order and pages with several parents. It rejects
- * cycles, and trees that lead to several times as many pages as the file has, so that the time for
- * a walk is limited by the file's real size.
+ * elements, and tolerates keys that are out of order and pages with several parents. It throws on a
+ * cycle. It also throws once it has visited several times as many pages as the file has, so the
+ * file's size limits the time for a walk.
  */
 final class TreeWalk {
     private static final long VISITS_PER_PAGE_MAX = 4;
     private static final long VISITS_MIN = 1024;
 
     private final Pages pages;
-    private final MemorySegment map;
+    private final MemorySegment mappedFile;
     private long visitsLeft;
 
     TreeWalk(Pages pages) {
         this.pages = pages;
-        this.map = pages.map();
+        this.mappedFile = pages.map();
         this.visitsLeft = VISITS_MIN + VISITS_PER_PAGE_MAX * pages.readableEnd();
     }
 
@@ -36,13 +36,13 @@ final class TreeWalk {
      * inside a leaf of its parent.
      *
      * @param page root page; 0 for an inline bucket
-     * @param holder page that contains the inline data
+     * @param parentPage page that contains the inline data
      * @param offset of the inline data in the mapping
      * @param length of the inline data in bytes
      */
-    record Root(long page, long holder, long offset, long length) {
+    record Root(long page, long parentPage, long offset, long length) {
         static Root at(long page) {
-            return new Root(page, /* holder= */ 0, /* offset= */ 0, /* length= */ 0);
+            return new Root(page, /* parentPage= */ 0, /* offset= */ 0, /* length= */ 0);
         }
 
         boolean isInline() {
@@ -67,9 +67,9 @@ final class TreeWalk {
     }
 
     /** Visits the pages of one bucket's tree, without nested buckets. */
-    void pages(Root root, PageVisitor visitor) {
+    void forEachPage(Root root, PageVisitor visitor) {
         if (root.isInline()) {
-            pages.validateInline(root.holder, root.offset, root.length);
+            pages.validateInline(root.parentPage, root.offset, root.length);
             visitor.page(/* page= */ 0, root.offset, /* depth= */ 0);
         } else {
             visit(root.page, /* depth= */ 0, new long[Pages.DEPTH_MAX + 1], visitor);
@@ -93,8 +93,8 @@ final class TreeWalk {
             }
         }
         path[depth] = page;
-        long offset = pages.validateRun(page);
-        int flags = PageHeader.flags(map, offset);
+        long offset = pages.validateRunHeader(page);
+        int flags = PageHeader.flags(mappedFile, offset);
         switch (flags) {
             case PageHeader.LEAF -> {
                 pages.locate(page); // throws if the page is invalid
@@ -103,9 +103,9 @@ final class TreeWalk {
             case PageHeader.BRANCH -> {
                 pages.locate(page); // throws if the page is invalid
                 visitor.page(page, offset, depth);
-                int count = PageHeader.count(map, offset);
+                int count = PageHeader.count(mappedFile, offset);
                 for (int i = 0; i < count; i++) {
-                    long child = BranchPage.child(map, BranchPage.element(offset, i));
+                    long child = BranchPage.child(mappedFile, BranchPage.element(offset, i));
                     visit(child, depth + 1, path, visitor);
                 }
             }
@@ -122,32 +122,34 @@ final class TreeWalk {
     }
 
     /** An element of a leaf page. Only valid during the callback. */
-    final class Entry {
+    final class LeafElement {
         private final long page;
-        private final long element;
+        private final long elementOffset;
 
-        private Entry(long page, long element) {
+        private LeafElement(long page, long elementOffset) {
             this.page = page;
-            this.element = element;
+            this.elementOffset = elementOffset;
         }
 
         boolean isBucket() {
-            return LeafPage.isBucket(map, element);
+            return LeafPage.isBucket(mappedFile, elementOffset);
         }
 
         byte[] key() {
             return Bytes.copy(
-                    map, LeafPage.keyOffset(map, element), LeafPage.keySize(map, element));
+                    mappedFile,
+                    LeafPage.keyOffset(mappedFile, elementOffset),
+                    LeafPage.keySize(mappedFile, elementOffset));
         }
 
         Root bucketRoot() {
-            int valueSize = LeafPage.valueSize(map, element);
+            int valueSize = LeafPage.valueSize(mappedFile, elementOffset);
             if (valueSize < BucketHeader.SIZE) {
                 throw pages.corrupted(page, "bucket value is shorter than its header");
             }
-            long value = LeafPage.valueOffset(map, element);
+            long value = LeafPage.valueOffset(mappedFile, elementOffset);
             return new Root(
-                    BucketHeader.root(map, value),
+                    BucketHeader.root(mappedFile, value),
                     page,
                     value + BucketHeader.SIZE,
                     (long) valueSize - BucketHeader.SIZE);
@@ -155,19 +157,20 @@ final class TreeWalk {
     }
 
     /** Visits the elements of one bucket. */
-    void entries(Root root, Consumer<Entry> visitor) {
-        pages(
+    void forEachElement(Root root, Consumer<LeafElement> visitor) {
+        forEachPage(
                 root,
                 (page, offset, depth) ->
-                        entriesOf(root.isInline() ? root.holder : page, offset, visitor));
+                        forEachElementOfPage(
+                                root.isInline() ? root.parentPage : page, offset, visitor));
     }
 
     /** Visits the elements of a page that a walk has just reached. */
-    void entriesOf(long page, long offset, Consumer<Entry> visitor) {
-        if (PageHeader.isLeaf(map, offset)) {
-            int count = PageHeader.count(map, offset);
+    void forEachElementOfPage(long page, long offset, Consumer<LeafElement> visitor) {
+        if (PageHeader.isLeaf(mappedFile, offset)) {
+            int count = PageHeader.count(mappedFile, offset);
             for (int i = 0; i < count; i++) {
-                visitor.accept(new Entry(page, LeafPage.element(offset, i)));
+                visitor.accept(new LeafElement(page, LeafPage.element(offset, i)));
             }
         }
     }

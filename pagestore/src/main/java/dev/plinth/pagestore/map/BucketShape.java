@@ -68,8 +68,8 @@ final class BucketShape {
     /**
      * Adds a bucket inside this one.
      *
-     * @param inlineKeys number of its keys if it is so small that its parent's leaf contains it;
-     *     otherwise 0, since its own pages follow
+     * @param inlineKeys the number of its keys if it is stored inline, in a leaf of its parent.
+     *     Otherwise 0, because its keys are counted with its own pages
      */
     void addNestedBucket(long inlineKeys) {
         nestedBuckets++;
@@ -87,15 +87,15 @@ final class BucketShape {
         while (levels.size() <= level) {
             levels.add(new Level());
         }
-        Level at = levels.get(level);
-        at.usedBytes += usedBytes;
-        at.allocatedBytes += runPages * pageSize;
+        Level levelStats = levels.get(level);
+        levelStats.usedBytes += usedBytes;
+        levelStats.allocatedBytes += runPages * pageSize;
         pages += runPages;
         if (isBranch) {
-            at.branches++;
+            levelStats.branches++;
             return;
         }
-        at.leaves++;
+        levelStats.leaves++;
         leaves++;
         sequentialLeaves += id == lastLeafEnd ? 1 : 0;
         lastLeafEnd = id + runPages;

@@ -25,7 +25,7 @@ final class FreeRuns {
     }
 
     /** Number of size classes, up to the largest one that occurs. */
-    int classes() {
+    int sizeClassCount() {
         for (int i = CLASSES; i > 0; i--) {
             if (runs[i - 1] > 0) {
                 return i;

@@ -29,7 +29,7 @@ final class MapCells {
 
     private static final int KINDS = PageKind.COUNT;
     private static final int CELL_BYTES = KINDS + 3;
-    private static final int WHOLE = 255;
+    private static final int SHARE_MAX = 255;
 
     private final PageMap map;
     private final int pagesPerCell;
@@ -75,7 +75,7 @@ final class MapCells {
         int[] counts = new int[KINDS];
         long fillSum = 0;
         int treePages = 0;
-        int candidate = 0;
+        int candidateBucket = 0;
         int votes = 0;
         for (int page = from; page < to; page++) {
             PageKind kind = map.kind(page);
@@ -83,22 +83,22 @@ final class MapCells {
             if (kind.isTree()) {
                 fillSum += map.fill(page);
                 treePages++;
-                // Each page votes for its bucket and against the others. Only a bucket with more
-                // than half of the pages is sure to be the candidate at the end.
+                // This is the Boyer-Moore majority vote: if a bucket has more than half of the
+                // pages, it is the candidate at the end.
                 int bucket = map.bucket(page);
                 if (votes == 0) {
-                    candidate = bucket;
+                    candidateBucket = bucket;
                 }
-                votes += bucket == candidate ? 1 : -1;
+                votes += bucket == candidateBucket ? 1 : -1;
             }
         }
         int pages = to - from;
         for (int kind = 0; kind < KINDS; kind++) {
-            int share = (int) ((long) counts[kind] * WHOLE / pages);
+            int share = (int) ((long) counts[kind] * SHARE_MAX / pages);
             cell[kind] = (byte) (counts[kind] > 0 ? Math.max(1, share) : 0);
         }
         cell[KINDS] = (byte) (treePages == 0 ? 0 : fillSum / treePages);
-        cell[KINDS + 1] = (byte) candidate;
-        cell[KINDS + 2] = (byte) (candidate >>> 8);
+        cell[KINDS + 1] = (byte) candidateBucket;
+        cell[KINDS + 2] = (byte) (candidateBucket >>> 8);
     }
 }

@@ -22,7 +22,7 @@ public final class PageMap {
      * The highest bucket index that fits into {@link #buckets}. Pages of all further buckets get
      * this index too.
      */
-    private static final int BUCKET_MAX = 0xFFFE;
+    private static final int BUCKET_INDEX_MAX = 0xFFFE;
 
     private static final int FILL_FULL = 255;
 
@@ -34,21 +34,22 @@ public final class PageMap {
     private final byte[] fills;
     private final char[] buckets;
     private final BucketShape root;
-    private final List<BucketShape> shapes = new ArrayList<>();
+    private final List<BucketShape> bucketShapes = new ArrayList<>();
     private final FreeRuns freeRuns = new FreeRuns();
     private final List<String> findings = new ArrayList<>();
     private long findingCount;
     private long usedBytes;
-    private long tailPages;
+    private long trailingFreePages;
 
     private PageMap(InspectedFile file) {
         this.fileName = String.valueOf(file.path().getFileName());
         this.fileBytes = file.fileBytes();
         this.pageSize = file.pageSize();
         this.meta = file.meta();
-        long inFile = fileBytes / pageSize;
+        long pagesInFile = fileBytes / pageSize;
         long highWaterMark = meta.highWaterMark();
-        long pages = Long.compareUnsigned(highWaterMark, inFile) < 0 ? highWaterMark : inFile;
+        long pages =
+                Long.compareUnsigned(highWaterMark, pagesInFile) < 0 ? highWaterMark : pagesInFile;
         int count = (int) Math.min(pages, Integer.MAX_VALUE - 8); // the longest possible array
         this.kinds = new byte[count];
         this.fills = new byte[count];
@@ -64,7 +65,7 @@ public final class PageMap {
         if (map.meta.isFreelistPersisted()) {
             map.mark(map.meta.freelist(), file.freelistRunLength(), PageKind.FREELIST);
         }
-        file.scanTrees(map.new Painter());
+        file.scanTrees(map.new TreePageRecorder());
         file.check(
                 new CheckOptions(/* startPage= */ 0, /* printableKeys= */ true), map::addFinding);
         map.measureFreeRuns();
@@ -86,7 +87,7 @@ public final class PageMap {
     }
 
     /** Adds the pages of the trees to the map. */
-    private final class Painter implements TreePages {
+    private final class TreePageRecorder implements TreePages {
         @Override
         public void page(TreePage page) {
             long runPages = page.overflow() + 1;
@@ -98,13 +99,14 @@ public final class PageMap {
                                     FILL_FULL,
                                     page.usedBytes() * FILL_FULL / (runPages * pageSize));
             // Add 1, because the index of the root bucket is -1.
-            char bucket = (char) (Math.min(page.bucket(), BUCKET_MAX) + 1);
+            char bucket = (char) (Math.min(page.bucket(), BUCKET_INDEX_MAX) + 1);
             int from = (int) page.id();
             int to = (int) Math.min(kinds.length, from + runPages);
             Arrays.fill(fills, from, to, fill);
             Arrays.fill(buckets, from, to, bucket);
             usedBytes += page.usedBytes();
-            BucketShape shape = page.bucket() == ROOT_BUCKET ? root : shapes.get(page.bucket());
+            BucketShape shape =
+                    page.bucket() == ROOT_BUCKET ? root : bucketShapes.get(page.bucket());
             shape.addKeys(page.keys());
             shape.addPage(
                     page.level(), page.isBranch(), page.id(), runPages, page.usedBytes(), pageSize);
@@ -114,12 +116,12 @@ public final class PageMap {
         public void topLevelBucket(int index, byte[] name, int inlineKeys) {
             BucketShape shape = new BucketShape(name);
             shape.addKeys(inlineKeys);
-            shapes.add(shape);
+            bucketShapes.add(shape);
         }
 
         @Override
         public void nestedBucket(int bucket, int inlineKeys) {
-            shapes.get(bucket).addNestedBucket(inlineKeys);
+            bucketShapes.get(bucket).addNestedBucket(inlineKeys);
         }
 
         @Override
@@ -152,7 +154,7 @@ public final class PageMap {
         if (length > 0) {
             freeRuns.add(length);
         }
-        tailPages = length; // 0 if the last page is in use
+        trailingFreePages = length; // 0 if the last page is in use
     }
 
     String fileName() {
@@ -200,8 +202,8 @@ public final class PageMap {
     }
 
     /** The figures of the top-level buckets, by index. */
-    List<BucketShape> shapes() {
-        return shapes;
+    List<BucketShape> bucketShapes() {
+        return bucketShapes;
     }
 
     FreeRuns freeRuns() {
@@ -223,7 +225,7 @@ public final class PageMap {
     }
 
     /** Number of free pages after the last one in use. */
-    long tailPages() {
-        return tailPages;
+    long trailingFreePages() {
+        return trailingFreePages;
     }
 }

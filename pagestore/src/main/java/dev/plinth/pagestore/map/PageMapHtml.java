@@ -54,9 +54,9 @@ public final class PageMapHtml {
 
     /** The figures as JSON for the page's script. */
     private String facts() {
-        long[] kinds = new long[PageKind.COUNT];
+        long[] pagesByKind = new long[PageKind.COUNT];
         for (int page = 0; page < map.pageCount(); page++) {
-            kinds[map.kind(page).code()]++;
+            pagesByKind[map.kind(page).code()]++;
         }
         return object(
                 field("file", quoted(map.fileName())),
@@ -67,22 +67,23 @@ public final class PageMapHtml {
                 field("txid", quoted(Long.toUnsignedString(map.meta().txid()))),
                 field("freelistPersisted", map.meta().isFreelistPersisted()),
                 field("usedBytes", map.usedBytes()),
-                field("tailPages", map.tailPages()),
+                field("tailPages", map.trailingFreePages()),
                 field("pagesPerCell", cells.pagesPerCell()),
                 field("cells", cells.count()),
-                field("kinds", row(kinds)),
+                field("kinds", numberArray(pagesByKind)),
                 field("findingCount", map.findingCount()),
                 field("findings", array(map.findings().stream().map(PageMapHtml::quoted))),
-                field("free", free()),
-                field("bucketCount", map.shapes().size()),
+                field("free", freeRunsJson()),
+                field("bucketCount", map.bucketShapes().size()),
                 field("buckets", buckets()));
     }
 
     /** Describes the runs of adjacent free pages as JSON. */
-    private String free() {
+    private String freeRunsJson() {
         FreeRuns runs = map.freeRuns();
         Stream<String> byLength =
-                IntStream.range(0, runs.classes()).mapToObj(i -> row(runs.runs(i), runs.pages(i)));
+                IntStream.range(0, runs.sizeClassCount())
+                        .mapToObj(i -> numberArray(runs.runs(i), runs.pages(i)));
         return object(
                 field("runs", runs.runCount()),
                 field("pages", runs.pageCount()),
@@ -91,25 +92,31 @@ public final class PageMapHtml {
     }
 
     /**
-     * Lists the root bucket and the largest buckets as JSON. The cells refer to a bucket by its
-     * index.
+     * Lists the root bucket and the largest buckets as JSON. Each has its index, by which the cells
+     * of the drawn map refer to it.
      */
     private String buckets() {
         Stream<String> largest =
-                IntStream.range(0, map.shapes().size())
+                IntStream.range(0, map.bucketShapes().size())
                         .boxed()
                         .sorted(
-                                Comparator.comparingLong((Integer i) -> map.shapes().get(i).pages())
+                                Comparator.comparingLong(
+                                                (Integer i) -> map.bucketShapes().get(i).pages())
                                         .reversed())
                         .limit(BUCKETS_MAX)
-                        .map(index -> bucket(index, map.shapes().get(index)));
+                        .map(index -> bucket(index, map.bucketShapes().get(index)));
         return array(Stream.concat(Stream.of(bucket(/* index= */ -1, map.root())), largest));
     }
 
     private static String bucket(int index, BucketShape shape) {
         Stream<String> levels =
                 shape.levels().stream()
-                        .map(at -> row(at.branches, at.leaves, at.usedBytes, at.allocatedBytes));
+                        .map(level ->
+                                numberArray(
+                                        level.branches,
+                                        level.leaves,
+                                        level.usedBytes,
+                                        level.allocatedBytes));
         String sequential = String.format(Locale.ROOT, "%.4f", shape.sequentialShare());
         return object(
                 field("index", index),
@@ -133,7 +140,7 @@ public final class PageMapHtml {
         return elements.collect(Collectors.joining(",", "[", "]"));
     }
 
-    private static String row(long... numbers) {
+    private static String numberArray(long... numbers) {
         return array(LongStream.of(numbers).mapToObj(Long::toString));
     }
 

@@ -6,8 +6,9 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * How to wait for a file that another process has locked.
  *
- * <p>If the lock belongs to this process, the file was probably opened twice by mistake. In that
- * case, a wait that has neither a timeout nor a notice fails after {@link #SELF_WAIT_NANOS}.
+ * <p>A wait may have a timeout, and a <em>notice</em> that tells the operator about it. If it has
+ * neither, and this process itself holds the lock, the wait fails after {@link #SELF_WAIT_NANOS},
+ * because the file was probably opened twice by mistake.
  *
  * @param timeoutNanos give up after this time; 0 waits forever
  * @param noticeAfterNanos run {@code notice} once after this time

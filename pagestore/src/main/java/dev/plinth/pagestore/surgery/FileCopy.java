@@ -20,8 +20,8 @@ public final class FileCopy {
 
     /**
      * Copies a file to a path that must not exist yet. The copy is durable on return. If copying
-     * fails, the partial copy is deleted. The original's page checksums do not apply to the copy,
-     * so that a repaired page does not count as damaged.
+     * fails, the partial copy is deleted. The copy has no page checksums, because a repaired page
+     * would fail the original's checksum.
      *
      * @throws SurgeryException if the path exists
      */

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param finding if it is invalid: what was expected and what was found
  */
 public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
-    /** How much to read and write: the smallest page size. */
-    private static final int TRANSFER_BYTES = 1024;
+    /** The smallest page size. Only this much of a meta page is read and written. */
+    private static final int PAGE_BYTES_MIN = 1024;
 
     /**
      * New values for fields; null keeps the old value.
@@ -95,8 +95,8 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
 
     private static MemorySegment read(DiskFile file, Arena arena, int index, int pageSize)
             throws IOException {
-        MemorySegment page = arena.allocate(TRANSFER_BYTES, Long.BYTES);
-        if (file.pread(page, position(index, pageSize)) < TRANSFER_BYTES) {
+        MemorySegment page = arena.allocate(PAGE_BYTES_MIN, Long.BYTES);
+        if (file.pread(page, position(index, pageSize)) < PAGE_BYTES_MIN) {
             throw new Corrupted(file.path(), index, "EOF");
         }
         return page;
@@ -116,7 +116,7 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
         try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE);
                 Arena arena = Arena.ofConfined()) {
             MemorySegment page = read(file, arena, index, pageSize);
-            MemorySegment changed = arena.allocate(TRANSFER_BYTES, Long.BYTES).copyFrom(page);
+            MemorySegment changed = arena.allocate(PAGE_BYTES_MIN, Long.BYTES).copyFrom(page);
             change.applyTo(Meta.read(page, 0)).writeStructure(changed, 0);
             if (change.isEmpty() && changed.mismatch(page) < 0) {
                 return false;

@@ -13,11 +13,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Repairs a damaged database file by hand. It changes the pages in place, so make a copy first
- * ({@link FileCopy}). Each operation is durable on return. The file is not locked. Not thread-safe.
+ * Applies the repairs that an operator has chosen to a damaged database file. It changes the pages
+ * in place, so make a copy first ({@link FileCopy}). Each operation is durable on return. The file
+ * is not locked. Not thread-safe.
  *
  * <p>The operations are those of {@code bbolt surgery}, and the pages written are identical to
- * bbolt's.
+ * bbolt's. A <em>run</em> is a page together with its overflow pages.
  */
 public final class Surgery {
     /** As the end of a range of elements, this means "through the last element". */
@@ -84,8 +85,8 @@ public final class Surgery {
             requireRange(from, to, count);
             long usedBytes =
                     to == TO_END || to == count
-                            ? cutOff(run, from)
-                            : closeGap(run, isBranch, from, to, count);
+                            ? keepFirstElements(run, from)
+                            : rewriteWithoutRange(run, isBranch, from, to, count);
             // The remaining data may need fewer overflow pages.
             long overflowBefore = run.overflow();
             long overflow = Math.max(1, (usedBytes + pages.pageSize() - 1) / pages.pageSize()) - 1;
@@ -125,7 +126,7 @@ public final class Surgery {
      * @return where the last remaining element's data ends. There is a gap before the data, where
      *     the headers of the deleted elements were
      */
-    private static long cutOff(RawRun run, int keep) {
+    private static long keepFirstElements(RawRun run, int keep) {
         long end = PageHeader.SIZE;
         for (int i = 0; i < keep; i++) {
             end = Math.max(end, dataEnd(run, i));
@@ -151,7 +152,8 @@ public final class Surgery {
      *
      * @return where the last remaining element's data ends
      */
-    private static long closeGap(RawRun run, boolean isBranch, int from, int to, int count) {
+    private static long rewriteWithoutRange(
+            RawRun run, boolean isBranch, int from, int to, int count) {
         List<Element> kept = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             if (i < from || i >= to) {
@@ -165,7 +167,7 @@ public final class Surgery {
                                         run.value(i)));
             }
         }
-        // The data begins where the header of one more element would be.
+        // The data begins after the last element's header.
         long size = LeafPage.element(0, kept.size());
         for (Element each : kept) {
             size += each.key.length + each.value.length;

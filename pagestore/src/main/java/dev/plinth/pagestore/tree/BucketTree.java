@@ -30,8 +30,9 @@ public final class BucketTree {
     public static final double DEFAULT_FILL_PERCENT = 0.5;
 
     /**
-     * The root page of an inline bucket, whose only leaf is stored in its value in the parent
-     * bucket. No real root has this id, because page 0 is a meta page.
+     * The value of {@link #rootPage} for an inline bucket. Such a bucket has a single leaf, which
+     * is stored inside the parent bucket's value. No real root has this id, because page 0 is a
+     * meta page.
      */
     private static final long INLINE = 0;
 
@@ -57,13 +58,13 @@ public final class BucketTree {
     /**
      * The last leaf, once something was added there. Appending then needs no search from the root.
      */
-    private @Nullable PageNode rightmost;
+    private @Nullable PageNode lastLeaf;
 
     /** Whether a key was added after all others. */
     private boolean hasGrownAtEnd;
 
     /** Counts changes, so that cursors know when to find their position again. */
-    private int changes;
+    private int changeCount;
 
     private BucketTree(
             Pages pages,
@@ -99,27 +100,27 @@ public final class BucketTree {
      * The bucket whose header is the value of a committed leaf element.
      *
      * @param page the page to name in the error if the header is damaged
-     * @param value offset of the value in the mapping
+     * @param valueOffset offset of the value in the mapping
      */
     public static BucketTree ofValue(
-            Pages pages, @Nullable NodeSpace space, long page, long value, int valueSize) {
+            Pages pages, @Nullable NodeSpace space, long page, long valueOffset, int valueSize) {
         if (valueSize < BucketHeader.SIZE) {
             throw pages.corrupted(page, "bucket header of " + valueSize + " bytes");
         }
         MemorySegment map = pages.map();
-        long root = BucketHeader.root(map, value);
-        long sequence = BucketHeader.sequence(map, value);
+        long root = BucketHeader.root(map, valueOffset);
+        long sequence = BucketHeader.sequence(map, valueOffset);
         if (root != INLINE) {
             return new BucketTree(pages, space, root, /* inlineOffset= */ 0, sequence);
         }
-        long image = value + BucketHeader.SIZE;
-        pages.validateInline(page, image, valueSize - BucketHeader.SIZE);
-        BucketTree tree = new BucketTree(pages, space, INLINE, image, sequence);
-        tree.inlineEnd = value + valueSize;
+        long inlinePageOffset = valueOffset + BucketHeader.SIZE;
+        pages.validateInline(page, inlinePageOffset, valueSize - BucketHeader.SIZE);
+        BucketTree tree = new BucketTree(pages, space, INLINE, inlinePageOffset, sequence);
+        tree.inlineEnd = valueOffset + valueSize;
         return tree;
     }
 
-    private static BucketTree created(Pages pages, NodeSpace space) {
+    private static BucketTree createEmpty(Pages pages, NodeSpace space) {
         BucketTree tree =
                 new BucketTree(pages, space, INLINE, /* inlineOffset= */ 0, /* sequence= */ 0);
         tree.root = PageNode.empty(space, /* leaf= */ true);
@@ -145,7 +146,7 @@ public final class BucketTree {
 
     /** Sets the bucket's sequence number. The commit writes it to the bucket's header. */
     public void setSequence(long value) {
-        rootNode(); // a commit skips buckets whose root is not loaded
+        loadRoot(); // a commit skips buckets whose root is not loaded
         sequence = value;
     }
 
@@ -167,12 +168,12 @@ public final class BucketTree {
         return hasGrownAtEnd;
     }
 
-    int changes() {
-        return changes;
+    int changeCount() {
+        return changeCount;
     }
 
     /** The root if it is loaded as a node, otherwise null. */
-    @Nullable PageNode root() {
+    @Nullable PageNode loadedRoot() {
         return root;
     }
 
@@ -212,7 +213,7 @@ public final class BucketTree {
     /**
      * Returns the root as a node, and loads it if necessary. The commit writes every loaded node.
      */
-    PageNode rootNode() {
+    PageNode loadRoot() {
         PageNode node = root;
         if (node == null) {
             node = PageNode.read(space(), rootPage, rootOffset(), /* parent= */ null);
@@ -243,8 +244,8 @@ public final class BucketTree {
             int index = node.searchChild(key, keyLength);
             PageNode child = node.childNode(index);
             if (child == null) {
-                long page = pages.locate(node.child(index));
-                return committedEntry(TreeSearch.find(pages, page, key, keyLength));
+                long pageOffset = pages.locate(node.childPage(index));
+                return committedEntry(TreeSearch.find(pages, pageOffset, key, keyLength));
             }
             node = child;
         }
@@ -266,7 +267,7 @@ public final class BucketTree {
     }
 
     private static Entry entry(PageNode node, int index) {
-        long place = node.place(index);
+        long place = node.materializeKeyValue(index);
         return new Entry(
                 node.space.segment(place),
                 NodeSpace.offset(place),
@@ -292,28 +293,28 @@ public final class BucketTree {
      */
     public void put(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
         Descent found = descend(key, keyLength, isBucket);
-        store(found, space().leafElement(key, keyLength, value, isBucket));
+        store(found, space().storeLeafElement(key, keyLength, value, isBucket));
     }
 
     /** Inserts or replaces an element like the method above, but takes the value from an array. */
     public void put(byte[] key, int keyLength, byte[] value, boolean isBucket) {
         Descent found = descend(key, keyLength, isBucket);
-        store(found, space().leafElement(key, keyLength, value, isBucket));
+        store(found, space().storeLeafElement(key, keyLength, value, isBucket));
     }
 
     /**
-     * Inserts or replaces an element like {@link #put}, at any position. Its value is value {@code
-     * number} of {@code source}, and is not copied until it is read or the commit writes it.
+     * Inserts or replaces an element like {@link #put}. The value stays in {@code source}, and is
+     * not copied until it is read or the commit writes it.
      */
-    public void append(byte[] key, ValueSource source, int number) {
+    public void putFromSource(byte[] key, ValueSource source, int valueIndex) {
         Descent found = descend(key, key.length, /* mayBeBucket= */ false);
-        store(found, space().leafElement(key, source, number));
+        store(found, space().storeLeafElement(key, source, valueIndex));
     }
 
     /** Finds the key, or the position where it belongs. The next call overwrites the result. */
     private Descent descend(byte[] key, int keyLength, boolean mayBeBucket) {
         Descent descent = space().descent;
-        PageNode last = rightmost;
+        PageNode last = lastLeaf;
         if (last != null
                 && last.count() > 0
                 && last.compareKey(last.count() - 1, key, keyLength) < 0) {
@@ -329,19 +330,20 @@ public final class BucketTree {
 
     /** Inserts a new element at the position that was found, or replaces the element there. */
     private void store(Descent found, long element) {
-        PageNode leaf = found.load(this);
+        PageNode leaf = found.loadLeaf(this);
         int index = found.index();
         if (index >= 0) {
             leaf.replace(index, element);
         } else {
             leaf.insert(-index - 1, element);
-            // Check whether the new element is the last one of the whole tree.
+            // The new element is at position -index - 1. Check whether it is the last one of the
+            // whole tree.
             if (found.isLastLeaf() && -index == leaf.count()) {
-                rightmost = leaf;
+                lastLeaf = leaf;
                 hasGrownAtEnd = true;
             }
         }
-        changes++;
+        changeCount++;
     }
 
     /**
@@ -374,10 +376,10 @@ public final class BucketTree {
 
     private void remove(Descent found) {
         if (found.index() >= 0) {
-            PageNode leaf = found.load(this);
+            PageNode leaf = found.loadLeaf(this);
             leaf.remove(found.index());
             setUnbalanced(leaf);
-            changes++;
+            changeCount++;
         }
     }
 
@@ -390,8 +392,8 @@ public final class BucketTree {
     }
 
     /** Makes cursors find their position again. */
-    void setChanged() {
-        changes++;
+    void invalidateCursors() {
+        changeCount++;
     }
 
     /**
@@ -402,7 +404,7 @@ public final class BucketTree {
         List<PageNode> taken =
                 unbalanced.isEmpty() ? Collections.emptyList() : new ArrayList<>(unbalanced);
         unbalanced.clear();
-        rightmost = null;
+        lastLeaf = null;
         return taken;
     }
 
@@ -436,8 +438,8 @@ public final class BucketTree {
 
     /** Creates an empty inline nested bucket. The caller must check that the name is free. */
     public BucketTree createChild(byte[] name) {
-        put(name, name.length, emptyInline(), /* isBucket= */ true);
-        BucketTree child = created(pages, space());
+        put(name, name.length, emptyInlineBucket(), /* isBucket= */ true);
+        BucketTree child = createEmpty(pages, space());
         openChildren.put(name.clone(), child);
         return child;
     }
@@ -452,18 +454,18 @@ public final class BucketTree {
         remove(descend(name, name.length, /* mayBeBucket= */ true));
         // Load the root, so that the commit writes the bucket's header into the new parent even if
         // the content did not change.
-        child.rootNode();
+        child.loadRoot();
         return child;
     }
 
     /** Attaches a detached tree under a name. */
     public void attachChild(byte[] name, BucketTree child) {
-        put(name, name.length, emptyInline(), /* isBucket= */ true);
+        put(name, name.length, emptyInlineBucket(), /* isBucket= */ true);
         openChildren.put(name.clone(), child);
     }
 
     /** The value of an empty inline bucket, until the commit writes the real one. */
-    private static byte[] emptyInline() {
+    private static byte[] emptyInlineBucket() {
         byte[] value = new byte[BucketHeader.SIZE + PageHeader.SIZE];
         PageHeader.write(
                 MemorySegment.ofArray(value),
@@ -487,7 +489,7 @@ public final class BucketTree {
     }
 
     private void freeAll(PageSink sink, int nesting) {
-        if (nesting > Pages.PATH_MAX) {
+        if (nesting > Pages.NESTED_DEPTH_MAX) {
             throw pages.corrupted(rootPage, "buckets contain each other");
         }
         TreeCursor cursor = new TreeCursor(this);
@@ -510,34 +512,34 @@ public final class BucketTree {
     void freePages(PageSink sink) {
         PageNode node = root;
         if (node != null) {
-            freeNode(node, sink, /* depth= */ 0);
+            freeLoadedSubtree(node, sink, /* depth= */ 0);
         } else if (rootPage != INLINE) {
-            freePage(rootPage, sink, /* depth= */ 0);
+            freeCommittedSubtree(rootPage, sink, /* depth= */ 0);
         }
         rootPage = INLINE;
     }
 
-    private void freeNode(PageNode node, PageSink sink, int depth) {
+    private void freeLoadedSubtree(PageNode node, PageSink sink, int depth) {
         if (depth > Pages.DEPTH_MAX) {
             throw TreeSearch.tooDeep(pages, node.page * pages.pageSize());
         }
         if (node.page != 0) {
-            sink.free(node.page, node.pages);
+            sink.free(node.page, node.pageCount);
             node.page = 0;
         }
         if (!node.isLeaf()) {
             for (int i = 0; i < node.count(); i++) {
                 PageNode child = node.childNode(i);
                 if (child != null) {
-                    freeNode(child, sink, depth + 1);
+                    freeLoadedSubtree(child, sink, depth + 1);
                 } else {
-                    freePage(node.child(i), sink, depth + 1);
+                    freeCommittedSubtree(node.childPage(i), sink, depth + 1);
                 }
             }
         }
     }
 
-    private void freePage(long page, PageSink sink, int depth) {
+    private void freeCommittedSubtree(long page, PageSink sink, int depth) {
         long offset = pages.locate(page);
         if (depth > Pages.DEPTH_MAX) {
             throw TreeSearch.tooDeep(pages, offset);
@@ -547,7 +549,8 @@ public final class BucketTree {
         if (!PageHeader.isLeaf(map, offset)) {
             int count = PageHeader.count(map, offset);
             for (int i = 0; i < count; i++) {
-                freePage(BranchPage.child(map, BranchPage.element(offset, i)), sink, depth + 1);
+                freeCommittedSubtree(
+                        BranchPage.child(map, BranchPage.element(offset, i)), sink, depth + 1);
             }
         }
     }
@@ -581,7 +584,7 @@ public final class BucketTree {
         return pages;
     }
 
-    void setRoot(long page) {
+    void setRootPage(long page) {
         rootPage = page;
     }
 }

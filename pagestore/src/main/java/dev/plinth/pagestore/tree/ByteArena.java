@@ -22,31 +22,34 @@ public final class ByteArena {
 
     private final List<Chunk> chunks = new ArrayList<>();
     private final RetainedBytes retained = new RetainedBytes();
-    private int current = -1;
+    private int currentChunk = -1;
 
-    /** The memory of each chunk up to the current one. Every access to a new element needs it. */
+    /**
+     * The memory of each chunk up to the current one. It duplicates {@link #chunks} for speed,
+     * because every access to a new element looks here.
+     */
     private MemorySegment[] segments = new MemorySegment[8];
 
     /** How many bytes of the current chunk are in use. */
-    private long used;
+    private long usedBytes;
 
     /** The size of all chunks in bytes. */
-    private long total;
+    private long totalBytes;
 
     private record Chunk(Arena arena, MemorySegment segment) {}
 
     /** Whether a place is in the arena, and not in the mapping. */
-    static boolean contains(long place) {
+    static boolean isInArena(long place) {
         return place < 0;
     }
 
     /** Reserves contiguous bytes, and returns their place. Their content is undefined. */
     long reserve(long bytes) {
-        if (current < 0 || used + bytes > segments[current].byteSize()) {
+        if (currentChunk < 0 || usedBytes + bytes > segments[currentChunk].byteSize()) {
             nextChunk(bytes);
         }
-        long place = Long.MIN_VALUE | (long) current << 32 | used;
-        used += bytes;
+        long place = Long.MIN_VALUE | (long) currentChunk << 32 | usedBytes;
+        usedBytes += bytes;
         return place;
     }
 
@@ -59,13 +62,14 @@ public final class ByteArena {
     }
 
     private void nextChunk(long bytes) {
-        current++;
-        used = 0;
+        currentChunk++;
+        usedBytes = 0;
         // Chunks from earlier transactions may be too small.
-        while (current < chunks.size() && chunks.get(current).segment.byteSize() < bytes) {
-            release(chunks.remove(current));
+        while (currentChunk < chunks.size()
+                && chunks.get(currentChunk).segment.byteSize() < bytes) {
+            release(chunks.remove(currentChunk));
         }
-        if (current == chunks.size()) {
+        if (currentChunk == chunks.size()) {
             long grown =
                     chunks.isEmpty()
                             ? FIRST_CHUNK_BYTES
@@ -73,12 +77,12 @@ public final class ByteArena {
             Arena arena = Arena.ofShared();
             MemorySegment segment = arena.allocate(Math.max(grown, bytes), Long.BYTES);
             chunks.add(new Chunk(arena, segment));
-            total += segment.byteSize();
+            totalBytes += segment.byteSize();
         }
-        if (current == segments.length) {
-            segments = Arrays.copyOf(segments, 2 * current);
+        if (currentChunk == segments.length) {
+            segments = Arrays.copyOf(segments, 2 * currentChunk);
         }
-        segments[current] = chunks.get(current).segment;
+        segments[currentChunk] = chunks.get(currentChunk).segment;
     }
 
     /**
@@ -87,25 +91,25 @@ public final class ByteArena {
      */
     public void reset() {
         long needed = 0;
-        for (int i = 0; i <= current && i < chunks.size(); i++) {
+        for (int i = 0; i <= currentChunk && i < chunks.size(); i++) {
             needed += chunks.get(i).segment.byteSize();
         }
-        long limit = retained.after(needed);
-        while (total > limit) {
+        long limit = retained.updateLimit(needed);
+        while (totalBytes > limit) {
             release(chunks.removeLast());
         }
-        current = -1;
-        used = 0;
+        currentChunk = -1;
+        usedBytes = 0;
     }
 
     private void release(Chunk chunk) {
-        total -= chunk.segment.byteSize();
+        totalBytes -= chunk.segment.byteSize();
         chunk.arena.close();
     }
 
     /** Frees all but a small chunk. Only between transactions. */
     public void shrink() {
-        while (total > RetainedBytes.QUIET_BYTES) {
+        while (totalBytes > RetainedBytes.BYTES_AFTER_SHRINK) {
             release(chunks.removeLast());
         }
     }
@@ -114,7 +118,7 @@ public final class ByteArena {
         while (!chunks.isEmpty()) {
             release(chunks.removeLast());
         }
-        current = -1;
-        used = 0;
+        currentChunk = -1;
+        usedBytes = 0;
     }
 }

@@ -8,22 +8,27 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Searches a bucket's B+tree for a key that a write transaction is about to put or delete. It loads
- * no page as a {@link PageNode}, because the commit writes every loaded node, and the caller may
- * find that there is nothing to change. It remembers its path instead, so that {@link #load} needs
- * no second search. A write transaction reuses one object.
+ * Searches a bucket's B+tree for a key that a write transaction is about to put or delete. A write
+ * transaction reuses one object.
+ *
+ * <p>To change a page, a transaction <em>loads</em> it as a {@link PageNode}, and the commit writes
+ * every loaded node. The search loads nothing, because the caller may find that there is nothing to
+ * change. It remembers its path instead, so that {@link #loadLeaf} needs no second search.
  */
 final class Descent {
     private static final long NO_ELEMENT = -1;
 
-    /** The child that was chosen in each branch, from {@link #lastNode} or the root downwards. */
+    /**
+     * The child that was chosen in each branch, from {@link #deepestLoadedNode} or the root
+     * downwards.
+     */
     private final int[] path = new int[Pages.DEPTH_MAX];
 
     /** Number of entries of {@link #path} that are in use. */
-    private int steps;
+    private int pathLength;
 
     /** The lowest page on the path that is loaded as a node; null if the root is not loaded. */
-    private @Nullable PageNode lastNode;
+    private @Nullable PageNode deepestLoadedNode;
 
     private int index;
     private boolean isBucket;
@@ -32,76 +37,81 @@ final class Descent {
     /** Finds a key, or the place where it belongs. */
     void search(BucketTree tree, byte[] key, int keyLength) {
         tree.space().counters.descents++;
-        steps = 0;
+        pathLength = 0;
         isLastLeaf = true;
-        PageNode node = tree.root();
-        lastNode = node;
+        PageNode node = tree.loadedRoot();
+        deepestLoadedNode = node;
         Pages pages = tree.pages;
         MemorySegment map = pages.map();
         // The branch element that has the first key after the current page, if it is known. It is
         // the upper bound for estimating the key's position in that page.
-        long upper = NO_ELEMENT;
-        boolean usesEstimates = KeyEstimate.suits(key, keyLength);
-        float estimate = KeyEstimate.NONE;
-        // The offset of the current page in the mapping, or CHANGED if only its node has the
-        // current elements.
-        long page = node == null ? tree.rootOffset() : node.unchangedPage();
+        long upperBoundElement = NO_ELEMENT;
+        boolean usesEstimates = KeyPositionEstimate.isUsefulFor(key, keyLength);
+        float estimatedPosition = KeyPositionEstimate.NONE;
+        // The offset of the current page in the mapping; CHANGED if the page's node has changed, so
+        // that the mapping is out of date.
+        long pageOffset = node == null ? tree.rootOffset() : node.unchangedPageOffset();
+        // Descend to the leaf. "node" is null once the search has left the loaded nodes. A branch
+        // is searched in the mapping, unless its node has changed.
         for (int depth = 1;
-                node == null ? !PageHeader.isLeaf(map, page) : !node.isLeaf();
+                node == null ? !PageHeader.isLeaf(map, pageOffset) : !node.isLeaf();
                 depth++) {
             if (depth == Pages.DEPTH_MAX) {
-                throw TreeSearch.tooDeep(pages, page);
+                throw TreeSearch.tooDeep(pages, pageOffset);
             }
-            int child;
+            int childIndex;
             long element = NO_ELEMENT;
-            if (node != null && page == PageNode.CHANGED) {
-                child = node.searchChild(key, keyLength);
-                isLastLeaf &= child == node.count() - 1;
-                upper = NO_ELEMENT;
+            if (node != null && pageOffset == PageNode.CHANGED) {
+                childIndex = node.searchChild(key, keyLength);
+                isLastLeaf &= childIndex == node.count() - 1;
+                upperBoundElement = NO_ELEMENT;
             } else {
-                child = BranchPage.search(map, page, key, keyLength, estimate);
-                element = BranchPage.element(page, child);
-                if (child + 1 < PageHeader.count(map, page)) {
+                childIndex = BranchPage.search(map, pageOffset, key, keyLength, estimatedPosition);
+                element = BranchPage.element(pageOffset, childIndex);
+                if (childIndex + 1 < PageHeader.count(map, pageOffset)) {
                     isLastLeaf = false;
-                    upper = element + Elements.SIZE;
+                    upperBoundElement = element + Elements.SIZE;
                 }
             }
-            PageNode next = node == null ? null : node.childNode(child);
+            PageNode next = node == null ? null : node.childNode(childIndex);
             if (next == null) {
-                path[steps++] = child;
-                page =
+                path[pathLength++] = childIndex;
+                pageOffset =
                         pages.locate(
-                                node == null ? BranchPage.child(map, element) : node.child(child));
+                                node == null
+                                        ? BranchPage.child(map, element)
+                                        : node.childPage(childIndex));
             } else {
-                lastNode = next;
-                page = next.unchangedPage();
+                deepestLoadedNode = next;
+                pageOffset = next.unchangedPageOffset();
             }
             node = next;
-            if (page != PageNode.CHANGED) {
-                TreeSearch.prefetch(map, page);
+            if (pageOffset != PageNode.CHANGED) {
+                TreeSearch.prefetch(map, pageOffset);
             }
-            estimate =
-                    usesEstimates && upper != NO_ELEMENT
-                            ? KeyEstimate.between(map, element, upper, key, keyLength)
-                            : KeyEstimate.NONE;
+            estimatedPosition =
+                    usesEstimates && upperBoundElement != NO_ELEMENT
+                            ? KeyPositionEstimate.fractionBetween(
+                                    map, element, upperBoundElement, key, keyLength)
+                            : KeyPositionEstimate.NONE;
         }
         if (node != null) {
-            foundIn(node, node.search(key, keyLength));
+            setResult(node, node.search(key, keyLength));
         } else {
-            index = LeafPage.search(map, page, key, keyLength, estimate);
-            isBucket = index >= 0 && LeafPage.isBucket(map, LeafPage.element(page, index));
+            index = LeafPage.search(map, pageOffset, key, keyLength, estimatedPosition);
+            isBucket = index >= 0 && LeafPage.isBucket(map, LeafPage.element(pageOffset, index));
         }
     }
 
     /** Takes the end of the tree's last leaf as the result, without a search. */
     void skipToEnd(PageNode lastLeaf) {
-        steps = 0;
+        pathLength = 0;
         isLastLeaf = true;
-        foundIn(lastLeaf, -lastLeaf.count() - 1);
+        setResult(lastLeaf, -lastLeaf.count() - 1);
     }
 
-    private void foundIn(PageNode leaf, int found) {
-        lastNode = leaf;
+    private void setResult(PageNode leaf, int found) {
+        deepestLoadedNode = leaf;
         index = found;
         isBucket = found >= 0 && leaf.isBucket(found);
     }
@@ -122,9 +132,9 @@ final class Descent {
     }
 
     /** Loads the pages on the path as nodes, and returns the leaf. */
-    PageNode load(BucketTree tree) {
-        PageNode node = lastNode == null ? tree.rootNode() : lastNode;
-        for (int i = 0; i < steps; i++) {
+    PageNode loadLeaf(BucketTree tree) {
+        PageNode node = deepestLoadedNode == null ? tree.loadRoot() : deepestLoadedNode;
+        for (int i = 0; i < pathLength; i++) {
             node = node.readChild(path[i]);
         }
         return node;

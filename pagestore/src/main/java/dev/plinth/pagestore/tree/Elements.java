@@ -6,9 +6,10 @@ import dev.plinth.pagestore.format.LeafPage;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Reads and copies the elements of {@link LeafPage} and {@link BranchPage}. It accesses an element
- * as two longs instead of field by field, because each access to a memory segment costs bounds
- * checks, and a commit handles every element of every changed page.
+ * Reads and copies the <em>elements</em> of {@link LeafPage} and {@link BranchPage}: the fixed-size
+ * headers that locate each key in its page. It accesses an element as two longs instead of field by
+ * field. Each access to a memory segment costs bounds checks, and a commit handles every element of
+ * every changed page.
  *
  * <p>A leaf element's first long has the flags in its low half and the key's position in its high
  * half. Its second long has the sizes of the key and the value. A branch element's first long has
@@ -72,26 +73,26 @@ final class Elements {
         long shift = data - start;
         for (int i = 0; i < count; i++) {
             long element = from + (long) i * SIZE;
-            long copy = to + (long) i * SIZE;
-            long first = source.get(Bytes.LONG, element);
-            long second = source.get(Bytes.LONG, element + Long.BYTES);
-            long key = element + (leaf ? first >>> 32 : first & LOW_HALF);
-            if (key != end) {
+            long targetElement = to + (long) i * SIZE;
+            long firstLong = source.get(Bytes.LONG, element);
+            long secondLong = source.get(Bytes.LONG, element + Long.BYTES);
+            long sourceKeyOffset = element + (leaf ? firstLong >>> 32 : firstLong & LOW_HALF);
+            if (sourceKeyOffset != end) {
                 // The source has a gap here. Copy the data before it.
                 MemorySegment.copy(source, start, target, start + shift, end - start);
-                shift += end - key;
-                start = key;
+                shift += end - sourceKeyOffset;
+                start = sourceKeyOffset;
             }
             // An element stores the position of its key relative to itself.
-            long position = key + shift - copy;
+            long position = sourceKeyOffset + shift - targetElement;
             target.set(
                     Bytes.LONG,
-                    copy,
+                    targetElement,
                     leaf
-                            ? position << 32 | (first & LeafPage.BUCKET_FLAG)
-                            : (first & ~LOW_HALF) | position);
-            target.set(Bytes.LONG, copy + Long.BYTES, second);
-            end = key + (leaf ? sumOfHalves(second) : first >>> 32);
+                            ? position << 32 | (firstLong & LeafPage.BUCKET_FLAG)
+                            : (firstLong & ~LOW_HALF) | position);
+            target.set(Bytes.LONG, targetElement + Long.BYTES, secondLong);
+            end = sourceKeyOffset + (leaf ? sumOfHalves(secondLong) : firstLong >>> 32);
         }
         MemorySegment.copy(source, start, target, start + shift, end - start);
         return end + shift;

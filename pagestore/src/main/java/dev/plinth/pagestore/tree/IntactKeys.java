@@ -18,17 +18,18 @@ public final class IntactKeys {
      * Returns the first key at or after {@code from} that can be reached through intact pages
      * alone; null if there is none.
      */
-    public static byte @Nullable [] first(BucketTree tree, byte[] from) {
-        return first(tree.pages, tree.rootOffset(), from, /* depth= */ 0);
+    public static byte @Nullable [] firstAtOrAfter(BucketTree tree, byte[] from) {
+        return firstAtOrAfter(tree.pages, tree.rootOffset(), from, /* depth= */ 0);
     }
 
-    private static byte @Nullable [] first(Pages pages, long offset, byte[] from, int depth) {
+    private static byte @Nullable [] firstAtOrAfter(
+            Pages pages, long offset, byte[] from, int depth) {
         if (depth > Pages.DEPTH_MAX) {
             throw TreeSearch.tooDeep(pages, offset);
         }
         MemorySegment map = pages.map();
         if (PageHeader.isLeaf(map, offset)) {
-            return inLeaf(map, offset, from);
+            return firstInLeaf(map, offset, from);
         }
         int count = PageHeader.count(map, offset);
         for (int i = 0; i < count; i++) {
@@ -41,7 +42,7 @@ public final class IntactKeys {
             } catch (DatabaseException.Corrupted _) {
                 continue;
             }
-            byte[] found = first(pages, child, from, depth + 1);
+            byte[] found = firstAtOrAfter(pages, child, from, depth + 1);
             if (found != null) {
                 return found;
             }
@@ -49,7 +50,7 @@ public final class IntactKeys {
         return null;
     }
 
-    private static byte @Nullable [] inLeaf(MemorySegment map, long offset, byte[] from) {
+    private static byte @Nullable [] firstInLeaf(MemorySegment map, long offset, byte[] from) {
         for (int i = 0; i < PageHeader.count(map, offset); i++) {
             long element = LeafPage.element(offset, i);
             byte[] key =

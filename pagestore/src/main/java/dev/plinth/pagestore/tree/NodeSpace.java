@@ -16,8 +16,9 @@ import java.util.List;
  * is a long that says where bytes are: either an offset in the file's memory mapping, or a position
  * in the {@link ByteArena}, which holds the added elements.
  *
- * <p>A new element has the same form as one in a page, and its key and value follow it directly. So
- * a node reads and copies both kinds in the same way.
+ * <p>An <em>element</em> is the fixed-size header of one key in a page. A new element has the same
+ * form as a committed one, and its key and value follow it directly. So a node reads and copies
+ * both kinds in the same way.
  */
 public final class NodeSpace {
     /**
@@ -43,7 +44,7 @@ public final class NodeSpace {
     }
 
     /** Stores a leaf element, and returns its place. */
-    long leafElement(byte[] key, int keyLength, byte[] value, boolean isBucket) {
+    long storeLeafElement(byte[] key, int keyLength, byte[] value, boolean isBucket) {
         long place =
                 storeElementAndKey(key, keyLength, flags(isBucket), value.length, value.length);
         long at = ByteArena.offset(place) + Elements.SIZE + keyLength;
@@ -52,7 +53,7 @@ public final class NodeSpace {
     }
 
     /** Stores a leaf element, and returns its place. */
-    long leafElement(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
+    long storeLeafElement(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
         int valueSize = (int) value.byteSize();
         long place = storeElementAndKey(key, keyLength, flags(isBucket), valueSize, valueSize);
         long at = ByteArena.offset(place) + Elements.SIZE + keyLength;
@@ -62,17 +63,18 @@ public final class NodeSpace {
 
     /**
      * Stores a leaf element whose value stays in {@code source}, and returns its place. Instead of
-     * the value, it stores the source's index in {@link #sources} and {@code number}.
+     * the value, it stores two ints: the source's index in {@link #sources}, and the value's number
+     * within that source.
      */
     @SuppressWarnings("ReferenceEquality") // a miss only lists a source twice
-    long leafElement(byte[] key, ValueSource source, int number) {
+    long storeLeafElement(byte[] key, ValueSource source, int valueNumber) {
         if (sources.isEmpty() || sources.getLast() != source) {
             sources.add(source);
         }
         long place =
                 storeElementAndKey(
-                        key, key.length, IN_SOURCE_FLAG, source.length(number), Long.BYTES);
-        long reference = (sources.size() - 1L) << 32 | Integer.toUnsignedLong(number);
+                        key, key.length, IN_SOURCE_FLAG, source.length(valueNumber), Long.BYTES);
+        long reference = (sources.size() - 1L) << 32 | Integer.toUnsignedLong(valueNumber);
         arena.segment(place)
                 .set(Bytes.LONG, ByteArena.offset(place) + Elements.SIZE + key.length, reference);
         return place;
@@ -99,7 +101,7 @@ public final class NodeSpace {
      * Stores a branch element with a copy of the key at {@code keyPlace}, and returns the element's
      * place.
      */
-    long branchElement(long keyPlace, int keySize, long child) {
+    long storeBranchElement(long keyPlace, int keySize, long child) {
         long place = arena.reserve((long) Elements.SIZE + keySize);
         MemorySegment target = arena.segment(place);
         long at = ByteArena.offset(place);
@@ -111,35 +113,40 @@ public final class NodeSpace {
 
     /** Whether the value of the leaf element at a place is still in its source. */
     boolean isInSource(long place) {
-        return ByteArena.contains(place)
+        return ByteArena.isInArena(place)
                 && LeafPage.flags(arena.segment(place), ByteArena.offset(place)) == IN_SOURCE_FLAG;
     }
 
     /**
      * Copies an element whose value is in its source, like {@link Elements#copy}.
      *
-     * @param element offset of the element in {@code target}
-     * @param data offset of its key in {@code target}
+     * @param elementOffset offset of the element in {@code target}
+     * @param keyOffset offset of its key in {@code target}
      * @return where the value ends in the target
      */
-    long copyFromSource(long place, MemorySegment target, long element, long data) {
+    long copyFromSource(long place, MemorySegment target, long elementOffset, long keyOffset) {
         MemorySegment stored = arena.segment(place);
         long at = ByteArena.offset(place);
         int keySize = LeafPage.keySize(stored, at);
         int valueSize = LeafPage.valueSize(stored, at);
         LeafPage.writeElement(
-                target, element, /* flags= */ 0, (int) (data - element), keySize, valueSize);
-        MemorySegment.copy(stored, at + Elements.SIZE, target, data, keySize);
+                target,
+                elementOffset,
+                /* flags= */ 0,
+                (int) (keyOffset - elementOffset),
+                keySize,
+                valueSize);
+        MemorySegment.copy(stored, at + Elements.SIZE, target, keyOffset, keySize);
         long reference = stored.get(Bytes.LONG, at + Elements.SIZE + keySize);
-        sources.get((int) (reference >>> 32)).copyTo((int) reference, target, data + keySize);
-        return data + keySize + valueSize;
+        sources.get((int) (reference >>> 32)).copyTo((int) reference, target, keyOffset + keySize);
+        return keyOffset + keySize + valueSize;
     }
 
     MemorySegment segment(long place) {
-        return ByteArena.contains(place) ? arena.segment(place) : pages.map();
+        return ByteArena.isInArena(place) ? arena.segment(place) : pages.map();
     }
 
     static long offset(long place) {
-        return ByteArena.contains(place) ? ByteArena.offset(place) : place;
+        return ByteArena.isInArena(place) ? ByteArena.offset(place) : place;
     }
 }

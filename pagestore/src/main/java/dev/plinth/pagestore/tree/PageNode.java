@@ -22,11 +22,11 @@ import org.jspecify.annotations.Nullable;
  * page ids.
  */
 final class PageNode {
-    /** What {@link #unchangedPage} returns once the node has its own list of elements. */
+    /** What {@link #unchangedPageOffset} returns once the node has its own list of places. */
     static final long CHANGED = -1;
 
     private static final @Nullable PageNode[] NO_NODES = new @Nullable PageNode[0];
-    private static final long[] NOT_LISTED = new long[0];
+    private static final long[] NO_ELEMENTS = new long[0];
     private static final int FIRST_CAPACITY = 8;
 
     /** Room for this many insertions, before the arrays of a loaded page must grow. */
@@ -44,25 +44,25 @@ final class PageNode {
     private int count;
 
     /**
-     * The place of each element. Like {@link #dataBytes}, it is only valid if {@link #isListed} is
-     * set.
+     * The place of each element. Like {@link #dataBytes}, it is only valid if {@link
+     * #hasElementList} is set.
      */
-    private long[] elements = NOT_LISTED;
+    private long[] elementPlaces = NO_ELEMENTS;
 
     /** For each element of a branch, the node of its child if that is loaded. */
-    private @Nullable PageNode[] nodes;
+    private @Nullable PageNode[] childNodes;
 
     /** The size of all keys and values. */
     private long dataBytes;
 
     /** Where the page that was loaded starts in the mapping. */
-    private long offset;
+    private long pageOffset;
 
     /**
-     * Whether {@link #elements} has been filled. Until then, the elements are read from the loaded
-     * page.
+     * Whether {@link #elementPlaces} has been filled. Until then, the elements are read from the
+     * loaded page.
      */
-    private boolean isListed;
+    private boolean hasElementList;
 
     private boolean hasNewLargeValue;
 
@@ -70,13 +70,13 @@ final class PageNode {
     long page;
 
     /** Number of pages that the committed page takes, including overflow pages. */
-    long pages;
+    long pageCount;
 
     /**
-     * The page to which the commit has written this node, if the parent's element for it still has
-     * the old page id; otherwise 0. Writing the parent corrects that id.
+     * The page to which the commit has written this node. It is 0 unless the parent's element still
+     * has the old page id, which is corrected when the parent is written.
      */
-    long movedTo;
+    long movedToPage;
 
     /**
      * The place of the key under which the parent lists this node: its first key when it was
@@ -95,13 +95,13 @@ final class PageNode {
     private PageNode(NodeSpace space, boolean leaf, int capacity) {
         this.space = space;
         this.leaf = leaf;
-        this.nodes = leaf ? NO_NODES : new @Nullable PageNode[capacity];
+        this.childNodes = leaf ? NO_NODES : new @Nullable PageNode[capacity];
     }
 
     static PageNode empty(NodeSpace space, boolean leaf) {
         PageNode node = new PageNode(space, leaf, FIRST_CAPACITY);
-        node.elements = new long[FIRST_CAPACITY];
-        node.isListed = true;
+        node.elementPlaces = new long[FIRST_CAPACITY];
+        node.hasElementList = true;
         return node;
     }
 
@@ -117,9 +117,9 @@ final class PageNode {
         PageNode node = new PageNode(space, leaf, count + SPARE_CAPACITY);
         node.parent = parent;
         node.page = page;
-        node.pages = page == 0 ? 0 : PageHeader.overflow(map, offset) + 1;
+        node.pageCount = page == 0 ? 0 : PageHeader.overflow(map, offset) + 1;
         node.count = count;
-        node.offset = offset;
+        node.pageOffset = offset;
         if (count > 0) {
             node.keyInParent = node.keyPlace(0);
             node.keyInParentSize = node.keySize(0);
@@ -129,29 +129,30 @@ final class PageNode {
     }
 
     /** Makes the list of places, unless it exists. Every change needs it. */
-    private void listElements() {
-        if (isListed) {
+    private void ensureElementList() {
+        if (hasElementList) {
             return;
         }
         MemorySegment map = space.pages.map();
         long[] places = new long[count + SPARE_CAPACITY];
         long bytes = 0;
         for (int i = 0; i < count; i++) {
-            places[i] = LeafPage.element(offset, i);
+            places[i] = LeafPage.element(pageOffset, i);
             bytes += Elements.dataBytes(leaf, map, places[i]);
         }
-        elements = places;
+        elementPlaces = places;
         dataBytes = bytes;
-        isListed = true;
+        hasElementList = true;
     }
 
-    private long element(int index) {
-        return isListed ? elements[index] : LeafPage.element(offset, index);
+    private long elementPlace(int index) {
+        // Leaf and branch elements have the same size, so LeafPage's formula serves for both.
+        return hasElementList ? elementPlaces[index] : LeafPage.element(pageOffset, index);
     }
 
     /** The offset of the page that still has this node's elements, or {@link #CHANGED}. */
-    long unchangedPage() {
-        return isListed ? CHANGED : offset;
+    long unchangedPageOffset() {
+        return hasElementList ? CHANGED : pageOffset;
     }
 
     boolean isLeaf() {
@@ -163,53 +164,53 @@ final class PageNode {
     }
 
     /**
-     * The place of the key, which the value directly follows. A value that is still in its {@code
-     * ValueSource} is first copied into the arena.
+     * Makes sure that an element's value directly follows its key, and returns the key's place. For
+     * that, it copies a value that is still in its {@code ValueSource} into the arena.
      */
-    long place(int index) {
-        long element = element(index);
+    long materializeKeyValue(int index) {
+        long element = elementPlace(index);
         if (leaf && space.isInSource(element)) {
-            long whole = space.arena.reserve(elementBytes(index));
-            long at = ByteArena.offset(whole);
-            space.copyFromSource(element, space.segment(whole), at, at + Elements.SIZE);
-            elements[index] = whole;
+            long copyPlace = space.arena.reserve(elementBytes(index));
+            long at = ByteArena.offset(copyPlace);
+            space.copyFromSource(element, space.segment(copyPlace), at, at + Elements.SIZE);
+            elementPlaces[index] = copyPlace;
         }
         return keyPlace(index);
     }
 
     long keyPlace(int index) {
-        long element = element(index);
-        return ByteArena.contains(element)
+        long element = elementPlace(index);
+        return ByteArena.isInArena(element)
                 ? element + Elements.SIZE
                 : Elements.keyOffset(leaf, space.pages.map(), element);
     }
 
     int keySize(int index) {
-        long element = element(index);
+        long element = elementPlace(index);
         return Elements.keySize(leaf, space.segment(element), NodeSpace.offset(element));
     }
 
     int valueSize(int index) {
-        long element = element(index);
+        long element = elementPlace(index);
         return LeafPage.valueSize(space.segment(element), NodeSpace.offset(element));
     }
 
     boolean isBucket(int index) {
-        long element = element(index);
+        long element = elementPlace(index);
         return LeafPage.isBucket(space.segment(element), NodeSpace.offset(element));
     }
 
-    long child(int index) {
-        long element = element(index);
+    long childPage(int index) {
+        long element = elementPlace(index);
         return BranchPage.child(space.segment(element), NodeSpace.offset(element));
     }
 
     @Nullable PageNode childNode(int index) {
-        return nodes[index];
+        return childNodes[index];
     }
 
     private long dataBytes(int index) {
-        long element = element(index);
+        long element = elementPlace(index);
         return Elements.dataBytes(leaf, space.segment(element), NodeSpace.offset(element));
     }
 
@@ -233,7 +234,7 @@ final class PageNode {
 
     /** Size of the whole node as one page, including the header. */
     long serializedBytes() {
-        listElements();
+        ensureElementList();
         return PageHeader.SIZE + (long) Elements.SIZE * count + dataBytes;
     }
 
@@ -253,15 +254,15 @@ final class PageNode {
      * Returns the number of elements of the node's committed page, if the node still begins with
      * all of them; otherwise 0.
      */
-    int unchangedPageElements() {
-        listElements();
-        int old = PageHeader.count(space.pages.map(), offset);
+    int unchangedPageElementCount() {
+        ensureElementList();
+        int committedCount = PageHeader.count(space.pages.map(), pageOffset);
         boolean hasAll =
-                old > 0
-                        && old <= count
-                        && elements[0] == LeafPage.element(offset, 0)
-                        && endOfStretch(0, old) == old;
-        return hasAll ? old : 0;
+                committedCount > 0
+                        && committedCount <= count
+                        && elementPlaces[0] == LeafPage.element(pageOffset, 0)
+                        && endOfStretch(0, committedCount) == committedCount;
+        return hasAll ? committedCount : 0;
     }
 
     /**
@@ -270,7 +271,7 @@ final class PageNode {
      */
     private int endOfStretch(int from, int limit) {
         int end = from + 1;
-        while (end < limit && elements[end] == elements[end - 1] + Elements.SIZE) {
+        while (end < limit && elementPlaces[end] == elementPlaces[end - 1] + Elements.SIZE) {
             end++;
         }
         return end;
@@ -279,12 +280,12 @@ final class PageNode {
     /** An estimate of how many pages this node and those below it will take. */
     long estimatePages(double fillPercent) {
         // An unchanged node of one page stays one page, so its size is not needed.
-        long bytes = isListed || pages > 1 ? serializedBytes() : 0;
+        long bytes = hasElementList || pageCount > 1 ? serializedBytes() : 0;
         int pageSize = space.pages.pageSize();
         long result = bytes < pageSize ? 1 : 1 + (long) (bytes / (pageSize * fillPercent));
         if (!leaf) {
             for (int i = 0; i < count; i++) {
-                PageNode child = nodes[i];
+                PageNode child = childNodes[i];
                 if (child != null) {
                     result += child.estimatePages(fillPercent);
                 }
@@ -316,8 +317,8 @@ final class PageNode {
 
     /** The child to descend to when searching for the key. */
     int searchChild(byte[] key, int keyLength) {
-        if (!isListed) {
-            return BranchPage.search(space.pages.map(), offset, key, keyLength);
+        if (!hasElementList) {
+            return BranchPage.search(space.pages.map(), pageOffset, key, keyLength);
         }
         int index = search(key, keyLength);
         // Without an equal key, take the child before the insertion point, or the first child.
@@ -346,7 +347,7 @@ final class PageNode {
         int high = count - 1;
         while (low <= high) {
             int middle = (low + high) >>> 1;
-            if (nodes[middle] == child) {
+            if (childNodes[middle] == child) {
                 return middle;
             }
             int order = compareKey(middle, child.keyInParent, child.keyInParentSize);
@@ -358,7 +359,7 @@ final class PageNode {
         }
         // We only get here if a damaged parent has keys that differ from its children's first keys.
         for (int i = 0; i < count; i++) {
-            if (nodes[i] == child) {
+            if (childNodes[i] == child) {
                 return i;
             }
         }
@@ -368,7 +369,7 @@ final class PageNode {
     /**
      * Compares two nodes of the same level by the first keys that they had when they were loaded.
      */
-    static int compareNames(PageNode left, PageNode right) {
+    static int compareKeysInParent(PageNode left, PageNode right) {
         return Bytes.compare(
                 left.space.segment(left.keyInParent),
                 NodeSpace.offset(left.keyInParent),
@@ -380,11 +381,11 @@ final class PageNode {
 
     /** The child's node. Loads it on first use. */
     PageNode readChild(int index) {
-        PageNode child = nodes[index];
+        PageNode child = childNodes[index];
         if (child == null) {
-            long childPage = child(index);
+            long childPage = childPage(index);
             child = read(space, childPage, space.pages.locate(childPage), this);
-            nodes[index] = child;
+            childNodes[index] = child;
         }
         return child;
     }
@@ -395,13 +396,13 @@ final class PageNode {
      * @param element the element's place
      */
     void insert(int index, long element) {
-        listElements();
+        ensureElementList();
         ensureCapacity(count + 1);
         int tail = count - index;
         if (tail > 0) {
-            System.arraycopy(elements, index, elements, index + 1, tail);
+            System.arraycopy(elementPlaces, index, elementPlaces, index + 1, tail);
             if (!leaf) {
-                System.arraycopy(nodes, index, nodes, index + 1, tail);
+                System.arraycopy(childNodes, index, childNodes, index + 1, tail);
             }
         }
         count++;
@@ -410,53 +411,53 @@ final class PageNode {
 
     /** Replaces the element at {@code index} with the one whose place is {@code element}. */
     void replace(int index, long element) {
-        listElements();
+        ensureElementList();
         dataBytes -= dataBytes(index);
         set(index, element);
     }
 
     private void set(int index, long element) {
-        elements[index] = element;
+        elementPlaces[index] = element;
         long bytes = dataBytes(index);
         dataBytes += bytes;
         if (leaf) {
             hasNewLargeValue |= isLargeSize(bytes);
         } else {
-            nodes[index] = null;
+            childNodes[index] = null;
         }
     }
 
     private void ensureCapacity(int needed) {
-        if (needed > elements.length) {
-            int capacity = Math.max(needed, elements.length * 2);
-            elements = Arrays.copyOf(elements, capacity);
+        if (needed > elementPlaces.length) {
+            int capacity = Math.max(needed, elementPlaces.length * 2);
+            elementPlaces = Arrays.copyOf(elementPlaces, capacity);
             if (!leaf) {
-                nodes = Arrays.copyOf(nodes, capacity);
+                childNodes = Arrays.copyOf(childNodes, capacity);
             }
         }
     }
 
     void remove(int index) {
-        listElements();
+        ensureElementList();
         dataBytes -= dataBytes(index);
         int tail = count - index - 1;
-        System.arraycopy(elements, index + 1, elements, index, tail);
+        System.arraycopy(elementPlaces, index + 1, elementPlaces, index, tail);
         if (!leaf) {
-            System.arraycopy(nodes, index + 1, nodes, index, tail);
-            nodes[count - 1] = null;
+            System.arraycopy(childNodes, index + 1, childNodes, index, tail);
+            childNodes[count - 1] = null;
         }
         count--;
     }
 
     /** Appends all elements of the right sibling, and adopts its children. */
-    void takeOver(PageNode right) {
+    void mergeFrom(PageNode right) {
         Check.that(leaf == right.leaf, "a leaf and a branch are siblings");
-        listElements();
-        right.listElements();
+        ensureElementList();
+        right.ensureElementList();
         ensureCapacity(count + right.count);
-        System.arraycopy(right.elements, 0, elements, count, right.count);
+        System.arraycopy(right.elementPlaces, 0, elementPlaces, count, right.count);
         if (!leaf) {
-            System.arraycopy(right.nodes, 0, nodes, count, right.count);
+            System.arraycopy(right.childNodes, 0, childNodes, count, right.count);
             adopt(count, count + right.count);
         }
         count += right.count;
@@ -465,12 +466,12 @@ final class PageNode {
 
     /** Replaces this node's content with that of its only child. */
     void replaceWithOnlyChild(PageNode child) {
-        child.listElements();
-        isListed = true;
+        child.ensureElementList();
+        hasElementList = true;
         leaf = child.leaf;
         count = child.count;
-        elements = child.elements;
-        nodes = child.nodes;
+        elementPlaces = child.elementPlaces;
+        childNodes = child.childNodes;
         dataBytes = child.dataBytes;
         if (!leaf) {
             adopt(0, count);
@@ -479,7 +480,7 @@ final class PageNode {
 
     private void adopt(int from, int to) {
         for (int i = from; i < to; i++) {
-            PageNode child = nodes[i];
+            PageNode child = childNodes[i];
             if (child != null) {
                 child.parent = this;
             }
@@ -495,7 +496,7 @@ final class PageNode {
      * @return number of bytes written
      */
     long write(MemorySegment target, long start, int from, int to, long id, long overflow) {
-        listElements();
+        ensureElementList();
         int elementCount = to - from;
         PageHeader.write(
                 target,
@@ -505,23 +506,24 @@ final class PageNode {
                 elementCount,
                 overflow);
         // Keys and values begin after the last element.
-        long data = LeafPage.element(start, elementCount);
+        long dataOffset = LeafPage.element(start, elementCount);
         for (int i = from; i < to; ) {
-            long place = elements[i];
-            long element = LeafPage.element(start, i - from);
-            int end = ByteArena.contains(place) ? i + 1 : endOfStretch(i, to);
+            long place = elementPlaces[i];
+            long targetElement = LeafPage.element(start, i - from);
+            int end = ByteArena.isInArena(place) ? i + 1 : endOfStretch(i, to);
             if (leaf && space.isInSource(place)) {
-                data = space.copyFromSource(place, target, element, data);
+                dataOffset = space.copyFromSource(place, target, targetElement, dataOffset);
             } else {
                 MemorySegment source = space.segment(place);
                 long at = NodeSpace.offset(place);
-                data = Elements.copy(leaf, source, at, end - i, target, element, data);
+                dataOffset =
+                        Elements.copy(leaf, source, at, end - i, target, targetElement, dataOffset);
             }
             space.counters.copies++;
             i = end;
         }
         pointToMovedChildren(target, start, from, to);
-        return data - start;
+        return dataOffset - start;
     }
 
     /** Whether the node's first key is still the one under which its parent lists it. */
@@ -529,17 +531,17 @@ final class PageNode {
         return count > 0 && keyPlace(0) == keyInParent;
     }
 
-    /** Whether {@link #copy} may write the node: it is unchanged, and no rule would split it. */
+    /** Whether {@link #copy} may write the node: it is unchanged, and smaller than one page. */
     boolean isCopyable() {
-        return !isListed
-                && pages == 1
+        return !hasElementList
+                && pageCount == 1
                 && count > 0
-                && keyPlace(count - 1) + dataBytes(count - 1) < offset + space.pages.pageSize();
+                && keyPlace(count - 1) + dataBytes(count - 1) < pageOffset + space.pages.pageSize();
     }
 
     /** Writes the node as a copy of its committed page. */
     void copy(MemorySegment target, long start, long id) {
-        MemorySegment.copy(space.pages.map(), offset, target, start, space.pages.pageSize());
+        MemorySegment.copy(space.pages.map(), pageOffset, target, start, space.pages.pageSize());
         PageHeader.setId(target, start, id);
         pointToMovedChildren(target, start, 0, count);
         space.counters.copies++;
@@ -550,9 +552,9 @@ final class PageNode {
             return;
         }
         for (int i = from; i < to; i++) {
-            PageNode child = nodes[i];
-            if (child != null && child.movedTo != 0) {
-                Elements.setChild(target, BranchPage.element(start, i - from), child.movedTo);
+            PageNode child = childNodes[i];
+            if (child != null && child.movedToPage != 0) {
+                Elements.setChild(target, BranchPage.element(start, i - from), child.movedToPage);
             }
         }
     }

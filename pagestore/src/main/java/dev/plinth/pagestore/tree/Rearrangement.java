@@ -20,41 +20,42 @@ public final class Rearrangement {
     }
 
     /**
-     * Makes the commit move those pages on the path from the root to a key whose ids are at least
-     * {@code cut}. For that, it only loads them as nodes: {@code Spill} writes every loaded node to
-     * new pages.
+     * Makes the commit move pages out of the file's tail, as far as they are on the path from the
+     * root to {@code key}. It is enough to load them as nodes, because the commit writes every
+     * loaded node to new pages.
      *
-     * @param cut the page id from which on the file is to be emptied
-     * @param placeable whether the given number of adjacent pages fits below the cut
+     * @param tailStart the first page of the file's tail, which is to be emptied
+     * @param fitsBeforeTail whether there is room for this many adjacent pages before the tail
      * @return number of pages that will move
      */
-    public long relocate(byte[] key, long cut, LongPredicate placeable) {
+    public long relocate(byte[] key, long tailStart, LongPredicate fitsBeforeTail) {
         if (tree.isInline()) {
             return 0;
         }
-        int depth = deepestLevelAtOrAfter(cut, key);
+        int depth = deepestLevelInTail(tailStart, key);
         if (depth < 0) {
             return 0;
         }
         long moved = 0;
-        PageNode node = tree.root();
+        PageNode node = tree.loadedRoot();
         if (node == null) {
-            if (!placeable.test(pages.runLength(pages.locate(tree.rootPage())))) {
+            if (!fitsBeforeTail.test(pages.runLength(pages.locate(tree.rootPage())))) {
                 return 0;
             }
-            node = tree.rootNode();
-            moved += node.page >= cut ? node.pages : 0;
+            node = tree.loadRoot();
+            moved += node.page >= tailStart ? node.pageCount : 0;
         }
         for (int level = 0; level < depth && !node.isLeaf(); level++) {
             int index = node.searchChild(key, key.length);
             boolean wasLoaded = node.childNode(index) != null;
-            if (!wasLoaded && !placeable.test(pages.runLength(pages.locate(node.child(index))))) {
+            if (!wasLoaded
+                    && !fitsBeforeTail.test(pages.runLength(pages.locate(node.childPage(index))))) {
                 break;
             }
             node = node.readChild(index);
-            moved += !wasLoaded && node.page >= cut ? node.pages : 0;
+            moved += !wasLoaded && node.page >= tailStart ? node.pageCount : 0;
         }
-        tree.setChanged();
+        tree.invalidateCursors();
         return moved;
     }
 
@@ -66,11 +67,11 @@ public final class Rearrangement {
      * @param leaves how many leaves; at least 2
      * @return number of leaves that will be rewritten
      */
-    public long join(byte[] key, int leaves, PageSink sink) {
-        if (tree.isInline() || tree.rootNode().isLeaf()) {
+    public long mergeLeaves(byte[] key, int leaves, PageSink sink) {
+        if (tree.isInline() || tree.loadRoot().isLeaf()) {
             return 0;
         }
-        PageNode parent = tree.rootNode();
+        PageNode parent = tree.loadRoot();
         int index = parent.searchChild(key, key.length);
         // Descend to the parent of the key's leaf.
         for (int depth = 0; !isUnchangedLeaf(parent, index); depth++) {
@@ -92,30 +93,30 @@ public final class Rearrangement {
         PageNode left = parent.readChild(index);
         for (int i = 1; i < leaves; i++) {
             PageNode right = parent.readChild(index + 1);
-            left.takeOver(right);
+            left.mergeFrom(right);
             parent.remove(index + 1);
             Rebalance.drop(right, sink);
         }
         tree.setUnbalanced(parent);
-        tree.setChanged();
+        tree.invalidateCursors();
         return leaves;
     }
 
     private boolean isUnchangedLeaf(PageNode parent, int index) {
         return parent.childNode(index) == null
-                && PageHeader.isLeaf(pages.map(), pages.locate(parent.child(index)));
+                && PageHeader.isLeaf(pages.map(), pages.locate(parent.childPage(index)));
     }
 
     /**
-     * Returns the level of the deepest page on the path to the key whose id is at least {@code
-     * cut}; -1 if there is none. The root has level 0.
+     * Follows the path from the root (level 0) to the key. Returns the deepest level whose page is
+     * in the file's tail; -1 if there is none.
      */
-    private int deepestLevelAtOrAfter(long cut, byte[] key) {
+    private int deepestLevelInTail(long tailStart, byte[] key) {
         MemorySegment map = pages.map();
         int deepest = -1;
         long page = tree.rootPage();
         for (int level = 0; level <= Pages.DEPTH_MAX; level++) {
-            if (page >= cut) {
+            if (page >= tailStart) {
                 deepest = level;
             }
             long offset = pages.locate(page);

@@ -7,9 +7,9 @@ import java.util.List;
  * Merges B+tree nodes that became too small after deletions. The rules are bbolt's, so the same
  * deletions produce the same tree. A node is merged if it fills at most a quarter of a page (at the
  * default fill level) or has too few keys. It is merged with its left sibling, or with the right
- * one if it is the first child. The size of the result does not matter, because {@link Spill}
- * splits it again if necessary. An empty node is removed. A root branch with one child is replaced
- * by that child.
+ * one if it is the first child. The size of the result does not matter, because the commit's next
+ * step, {@link Spill}, splits it again if necessary. An empty node is removed. A root branch with
+ * one child is replaced by that child.
  *
  * <p>We visit nodes in key order. bbolt iterates over a hash map, so if a transaction has several
  * deletions, the shape of its tree varies from run to run.
@@ -32,51 +32,51 @@ final class Rebalance {
         }
         Rebalance rebalance = new Rebalance(tree, sink);
         // Most nodes are large enough, and sorting them would read all their pages again.
-        nodes.removeIf(rebalance::settleIfLargeEnough);
-        nodes.sort(PageNode::compareNames);
+        nodes.removeIf(rebalance::markBalancedIfLargeEnough);
+        nodes.sort(PageNode::compareKeysInParent);
         for (PageNode node : nodes) {
             if (!node.dropped) {
-                rebalance.visit(node);
+                rebalance.rebalanceNode(node);
             }
         }
     }
 
     /** Marks the node as balanced if it needs no merge. Returns whether it has done so. */
-    private boolean settleIfLargeEnough(PageNode node) {
-        int keysMin = node.isLeaf() ? 1 : 2;
-        if (node.serializedBytes() <= thresholdBytes || node.count() <= keysMin) {
+    private boolean markBalancedIfLargeEnough(PageNode node) {
+        int tooFewKeys = node.isLeaf() ? 1 : 2;
+        if (node.serializedBytes() <= thresholdBytes || node.count() <= tooFewKeys) {
             return false;
         }
-        settle(node);
+        markBalanced(node);
         return true;
     }
 
-    private static void settle(PageNode node) {
+    private static void markBalanced(PageNode node) {
         node.unbalanced = false;
         node.space.counters.rebalances++;
     }
 
-    private void visit(PageNode node) {
-        if (!node.unbalanced || settleIfLargeEnough(node)) {
+    private void rebalanceNode(PageNode node) {
+        if (!node.unbalanced || markBalancedIfLargeEnough(node)) {
             return;
         }
-        settle(node);
+        markBalanced(node);
         PageNode parent = node.parent;
         if (parent == null) {
             collapseRoot(node);
         } else if (node.count() == 0) {
             int index = parent.indexOf(node);
             removeFrom(parent, index, node);
-            visit(parent);
+            rebalanceNode(parent);
         } else if (parent.count() > 1) {
             mergeWithSibling(parent, node);
-            visit(parent);
+            rebalanceNode(parent);
         }
     }
 
     private void collapseRoot(PageNode node) {
         if (!node.isLeaf() && node.count() == 1) {
-            if (!isReadable(node, 0)) {
+            if (!tryReadChild(node, 0)) {
                 return;
             }
             PageNode child = node.readChild(0);
@@ -88,7 +88,7 @@ final class Rebalance {
     private void mergeWithSibling(PageNode parent, PageNode node) {
         int index = parent.indexOf(node);
         int leftIndex = index == 0 ? 0 : index - 1;
-        if (!isReadable(parent, index == 0 ? 1 : leftIndex)) {
+        if (!tryReadChild(parent, index == 0 ? 1 : leftIndex)) {
             return;
         }
         PageNode left = parent.readChild(leftIndex);
@@ -96,16 +96,16 @@ final class Rebalance {
         if (left.isLeaf() != right.isLeaf()) {
             throw tree.pages.corrupted(right.page, "leaf and branch are siblings");
         }
-        left.takeOver(right);
+        left.mergeFrom(right);
         removeFrom(parent, leftIndex + 1, right);
     }
 
     /**
      * Loads a child, and returns false if it is damaged. The caller then skips the merge, because a
-     * small node is harmless and no reason to fail the commit. In a file without checksums, damage
-     * is still thrown.
+     * small node is harmless and no reason to fail the commit. If the file has no checksums, this
+     * method throws instead.
      */
-    private boolean isReadable(PageNode parent, int index) {
+    private boolean tryReadChild(PageNode parent, int index) {
         try {
             var _ = parent.readChild(index);
             return true;
@@ -127,7 +127,7 @@ final class Rebalance {
     static void drop(PageNode node, PageSink sink) {
         node.dropped = true;
         if (node.page != 0) {
-            sink.free(node.page, node.pages);
+            sink.free(node.page, node.pageCount);
             node.page = 0;
         }
     }

@@ -30,15 +30,15 @@ final class Spill {
 
     static void run(BucketTree tree, PageSink sink) {
         for (Map.Entry<byte[], BucketTree> child : tree.openChildren().entrySet()) {
-            spillChild(tree, child.getKey(), child.getValue(), sink);
+            spillNestedBucket(tree, child.getKey(), child.getValue(), sink);
         }
-        PageNode root = tree.root();
+        PageNode root = tree.loadedRoot();
         if (root != null) { // otherwise, this tree has not changed
-            tree.setRoot(new Spill(tree, tree.space(), sink).spillRoot(root));
+            tree.setRootPage(new Spill(tree, tree.space(), sink).spillRoot(root));
         }
     }
 
-    private static void spillChild(
+    private static void spillNestedBucket(
             BucketTree parent, byte[] name, BucketTree child, PageSink sink) {
         if (isInlineable(child)) {
             child.freePages(sink);
@@ -46,7 +46,7 @@ final class Spill {
             return;
         }
         run(child, sink);
-        if (child.root() != null) {
+        if (child.loadedRoot() != null) {
             byte[] header = new byte[BucketHeader.SIZE];
             MemorySegment segment = MemorySegment.ofArray(header);
             BucketHeader.write(segment, 0, child.rootPage(), child.sequence());
@@ -59,7 +59,7 @@ final class Spill {
      * tree must be a single leaf that has no nested buckets and fills at most a quarter of a page.
      */
     private static boolean isInlineable(BucketTree tree) {
-        PageNode root = tree.root();
+        PageNode root = tree.loadedRoot();
         if (root == null || !root.isLeaf()) {
             return false;
         }
@@ -75,7 +75,7 @@ final class Spill {
     }
 
     private static MemorySegment inlineValue(BucketTree tree) {
-        PageNode root = tree.rootNode();
+        PageNode root = tree.loadRoot();
         long bytes = BucketHeader.SIZE + root.serializedBytes();
         ByteArena arena = tree.space().arena;
         long place = arena.reserve(bytes);
@@ -93,16 +93,16 @@ final class Spill {
 
     /** Writes all loaded nodes of the tree, and returns the new root page. */
     private long spillRoot(PageNode root) {
-        // A growing end is the last node of a level, in a tree that got a key after all others.
-        // Split has special rules for it.
+        // If the transaction has appended a key after all others, the last node of each level is a
+        // "growing end", where further appends are likely. Split divides such nodes differently.
         boolean isGrowingEnd = tree.hasGrownAtEnd();
         PageNode top = root;
         while (true) {
             spillChildren(top, isGrowingEnd);
             if (top.isCopyable()) {
-                return copy(top);
+                return writeAsCopy(top);
             }
-            int[] ends = split.pieces(top, /* start= */ 0, isGrowingEnd);
+            int[] ends = split.pieceEnds(top, /* start= */ 0, isGrowingEnd);
             freeOldPage(top);
             if (ends.length == 1) {
                 return write(top, 0, top.count());
@@ -125,7 +125,7 @@ final class Spill {
         for (int i = 0; i < node.count(); i++) {
             PageNode child = node.childNode(i);
             if (child != null) {
-                i = spillInto(node, i, child, isGrowingEnd && i == node.count() - 1);
+                i = spillChild(node, i, child, isGrowingEnd && i == node.count() - 1);
             }
         }
     }
@@ -135,24 +135,24 @@ final class Spill {
      *
      * @return the index of the last piece in the parent
      */
-    private int spillInto(PageNode parent, int index, PageNode child, boolean isGrowingEnd) {
+    private int spillChild(PageNode parent, int index, PageNode child, boolean isGrowingEnd) {
         spillChildren(child, isGrowingEnd);
         if (child.isCopyable()) {
-            child.movedTo = copy(child);
+            child.movedToPage = writeAsCopy(child);
             return index;
         }
         // The elements before "from" stay in their committed page, which is then not freed.
-        int from = split.keptElements(child, isGrowingEnd);
+        int from = split.countKeptElements(child, isGrowingEnd);
         if (from == 0) {
             freeOldPage(child);
         }
         int last = index;
-        for (int to : split.pieces(child, from, isGrowingEnd)) {
+        for (int to : split.pieceEnds(child, from, isGrowingEnd)) {
             long page = write(child, from, to);
             if (from > 0) {
                 parent.insert(++last, elementFor(child, from, page));
             } else if (child.keepsFirstKey()) {
-                child.movedTo = page;
+                child.movedToPage = page;
             } else {
                 parent.replace(index, elementFor(child, from, page));
             }
@@ -166,12 +166,12 @@ final class Spill {
     private long elementFor(PageNode node, int from, long page) {
         // An empty node has no first key.
         return node.count() == 0
-                ? space.branchElement(/* keyPlace= */ 0, /* keySize= */ 0, page)
-                : space.branchElement(node.keyPlace(from), node.keySize(from), page);
+                ? space.storeBranchElement(/* keyPlace= */ 0, /* keySize= */ 0, page)
+                : space.storeBranchElement(node.keyPlace(from), node.keySize(from), page);
     }
 
     /** Writes an unchanged node as a copy of its committed page, and returns the new page. */
-    private long copy(PageNode node) {
+    private long writeAsCopy(PageNode node) {
         freeOldPage(node);
         long page = sink.allocate(1);
         node.copy(sink.buffer(), sink.bufferOffset(), page);
@@ -181,7 +181,7 @@ final class Spill {
 
     private void freeOldPage(PageNode node) {
         if (node.page != 0) {
-            sink.free(node.page, node.pages);
+            sink.free(node.page, node.pageCount);
             node.page = 0;
         }
     }

@@ -14,10 +14,11 @@ import java.util.Arrays;
  * <p>Two more rules apply, unless the file must equal bbolt's or the caller has set a fill level:
  *
  * <ul>
- *   <li>If the tree has grown at its end, the last node of each level is divided into full pages,
- *       because ascending keys never return to them.
- *   <li>Elsewhere, a leaf that has received a large value, one of many pages, keeps only one such
- *       value in each piece. Otherwise, every put would copy up to three neighbouring values.
+ *   <li>If the tree has grown at its end, the last node of each level is divided into full pages.
+ *       Ascending keys are never inserted into those pages, so they need no spare room.
+ *   <li>Elsewhere, if a leaf has received a <em>large</em> value, which spans many pages, each
+ *       piece gets at most one large value. Otherwise, every put would copy up to three
+ *       neighbouring values.
  * </ul>
  */
 final class Split {
@@ -33,70 +34,72 @@ final class Split {
     private final boolean followsBbolt;
 
     /** Whether the two additional rules of the class comment apply. */
-    private final boolean adapts;
+    private final boolean usesAdditionalRules;
 
     Split(BucketTree tree) {
         this.pageSize = tree.pageSize();
         double fill = Math.clamp(tree.fillPercent(), FILL_PERCENT_MIN, FILL_PERCENT_MAX);
         this.thresholdBytes = (long) (pageSize * fill);
         this.followsBbolt = tree.space().followsBbolt;
-        this.adapts = !followsBbolt && !tree.hasFillPercent();
+        this.usesAdditionalRules = !followsBbolt && !tree.hasFillPercent();
     }
 
     /**
      * Returns how many elements at the start of a leaf stay in their committed page: either all
-     * elements of that page, or none. They stay if they are unchanged and so large that a copy
-     * would save no space.
+     * elements of that page, or none. They stay if they are unchanged, and so large that rewriting
+     * them together with the new elements would save no space.
      *
      * @param isGrowingEnd whether the node is the last of its level, in a tree that has grown there
      */
-    int keptElements(PageNode node, boolean isGrowingEnd) {
-        if (followsBbolt || node.pages < 2 || !node.isLeaf()) {
+    int countKeptElements(PageNode node, boolean isGrowingEnd) {
+        if (followsBbolt || node.pageCount < 2 || !node.isLeaf()) {
             return 0;
         }
-        int old = node.unchangedPageElements();
-        if (old == 0 || old == node.count()) {
+        int oldCount = node.unchangedPageElementCount();
+        if (oldCount == 0 || oldCount == node.count()) {
             return 0;
         }
         // At a growing end, the elements must take more than a page on average. Elsewhere, the last
         // old element and the first new one must both be large.
         boolean isKept =
                 isGrowingEnd
-                        ? old >= KEYS_MIN && node.pages > old
-                        : separatesLargeValues(node) && node.isLarge(old - 1) && node.isLarge(old);
-        return isKept ? old : 0;
+                        ? oldCount >= KEYS_MIN && node.pageCount > oldCount
+                        : separatesLargeValues(node)
+                                && node.isLarge(oldCount - 1)
+                                && node.isLarge(oldCount);
+        return isKept ? oldCount : 0;
     }
 
     private boolean separatesLargeValues(PageNode node) {
-        return adapts && node.hasNewLargeValue();
+        return usesAdditionalRules && node.hasNewLargeValue();
     }
 
     /**
      * The ends (exclusive) of the pieces from element {@code start} on, in order. The last one is
      * the node's element count.
      */
-    int[] pieces(PageNode node, int start, boolean isGrowingEnd) {
+    int[] pieceEnds(PageNode node, int start, boolean isGrowingEnd) {
         int count = node.count();
-        long threshold = adapts && isGrowingEnd ? pageSize : thresholdBytes;
+        long threshold = usesAdditionalRules && isGrowingEnd ? pageSize : thresholdBytes;
         int[] ends = new int[1];
         int pieces = 0;
         int from = start;
-        long rest = node.serializedBytes(from, count);
-        while (rest >= pageSize || count - from > ELEMENTS_MAX) {
+        long remainingBytes = node.serializedBytes(from, count);
+        while (remainingBytes >= pageSize || count - from > ELEMENTS_MAX) {
             int to = count;
             if (count - from > 2 * KEYS_MIN) {
                 to = Math.min(endByFill(node, from, threshold), from + ELEMENTS_MAX);
-            } else if (rest > Integer.MAX_VALUE) {
+            } else if (remainingBytes > Integer.MAX_VALUE) {
                 // An element has only 32 bits for the position of its key.
                 to = Math.min(count, from + KEYS_MIN);
             }
             if (!isGrowingEnd && separatesLargeValues(node)) {
-                to = secondLargeValue(node, from, to);
+                to = indexOfSecondLargeValue(node, from, to);
             }
             if (to == count) {
                 break;
             }
-            rest -= node.serializedBytes(from, to) - PageHeader.SIZE;
+            remainingBytes -= node.serializedBytes(from, to) - PageHeader.SIZE;
             // Always leave room for the last end.
             if (pieces + 1 == ends.length) {
                 ends = Arrays.copyOf(ends, ends.length * 2);
@@ -122,7 +125,7 @@ final class Split {
     }
 
     /** The index of the second large element in {@code [from, to)}, or {@code to}. */
-    private static int secondLargeValue(PageNode node, int from, int to) {
+    private static int indexOfSecondLargeValue(PageNode node, int from, int to) {
         int large = 0;
         for (int i = from; i < to; i++) {
             if (node.isLarge(i) && ++large == 2) {

@@ -2,8 +2,10 @@ package dev.plinth.pagestore.tree;
 
 /**
  * Counts what a transaction does to its trees. The transaction owns the counters, and its commit
- * adds the durations. {@code TransactionStats} reports and explains the fields that have no comment
- * here.
+ * adds the durations. A <em>node</em> is a page that is loaded for changing. The commit
+ * <em>rebalances</em> nodes that have become too small, and then <em>spills</em> all nodes: it
+ * writes them to new pages. {@code TransactionStats} reports and explains the fields that have no
+ * comment here.
  */
 public final class TreeCounters {
     public long pageCount;
@@ -23,8 +25,8 @@ public final class TreeCounters {
     public long descents;
 
     /**
-     * How many copies the commit has made to fill pages. Adjacent unchanged elements take one copy
-     * together.
+     * How many memory copies the commit has made to fill pages. A run of adjacent unchanged
+     * elements needs only one.
      */
     public long copies;
 

@@ -26,13 +26,13 @@ import org.jspecify.annotations.Nullable;
 public final class TreeCursor {
     private final BucketTree tree;
     private final Pages pages;
-    private final MemorySegment map;
+    private final MemorySegment mappedFile;
     private final @Nullable ScanWindow window;
-    private final @Nullable LongConsumer entered;
+    private final @Nullable LongConsumer onPageEntered;
 
-    // The path, with one entry for each level from the root down: the node if the page is loaded as
-    // one, otherwise the page's offset in the mapping, and the index of the chosen element. The
-    // first "depth" entries are in use.
+    // The path, with one entry for each level from the root down. The first "depth" entries are in
+    // use. If a write transaction has loaded the level's page as a PageNode, "nodes" has that node.
+    // Otherwise "offsets" has the page's offset in the mapping. "indexes" has the chosen element.
     private @Nullable PageNode[] nodes = new @Nullable PageNode[6];
     private long[] offsets = new long[6];
     private int[] indexes = new int[6];
@@ -48,16 +48,16 @@ public final class TreeCursor {
     private @Nullable PageNode leaf;
 
     /** Offset of the element in the mapping, if its page is not loaded as a node. */
-    private long element;
+    private long elementOffset;
 
     /**
      * How many more elements this leaf has, if the tree cannot change. Moving to them takes a
      * single addition. 0 means that the next step must take the slow path.
      */
-    private int stepsInLeaf;
+    private int remainingInLeaf;
 
     /** Whether the last seek found exactly its key. */
-    private boolean exact;
+    private boolean seekFoundKey;
 
     /**
      * The key at the current position, to find it again after a change. Only used in trees that can
@@ -70,21 +70,23 @@ public final class TreeCursor {
 
     /** Creates a cursor without a position. */
     public TreeCursor(BucketTree tree) {
-        this(tree, /* window= */ null, /* entered= */ null);
+        this(tree, /* window= */ null, /* onPageEntered= */ null);
     }
 
     /**
-     * Creates a cursor that reads its pages through a window, unless that is null.
+     * Creates a cursor. If {@code window} is not null, the cursor reads its pages through it, as a
+     * long scan does to spare the page cache.
      *
-     * @param entered gets the offset of each committed page that the cursor enters
+     * @param onPageEntered gets the offset of each committed page that the cursor enters
      */
     public TreeCursor(
-            BucketTree tree, @Nullable ScanWindow window, @Nullable LongConsumer entered) {
+            BucketTree tree, @Nullable ScanWindow window, @Nullable LongConsumer onPageEntered) {
         this.window = window;
-        this.entered = entered;
+        this.onPageEntered = onPageEntered;
         this.tree = tree;
         this.pages = tree.pages;
-        this.map = tree.pages.map();
+        this.mappedFile = tree.pages.map();
+        // Only a writable tree has a space, which is the memory for its loaded nodes.
         if (tree.space != null) {
             tree.space.counters.cursors++;
         }
@@ -93,14 +95,14 @@ public final class TreeCursor {
     public boolean first() {
         pushRoot();
         descendFirst();
-        return count(depth - 1) > 0 ? arrive() : stepForward();
+        return count(depth - 1) > 0 ? setCurrentElement() : stepForward();
     }
 
     public boolean last() {
         pushRoot();
         indexes[0] = count(0) - 1;
         descendLast();
-        return count(depth - 1) > 0 ? arrive() : stepBack();
+        return count(depth - 1) > 0 ? setCurrentElement() : stepBack();
     }
 
     /** Moves to the first element whose key is equal to or greater than the given one. */
@@ -112,7 +114,7 @@ public final class TreeCursor {
             indexes[top] =
                     node != null
                             ? node.searchChild(target, length)
-                            : BranchPage.search(map, offsets[top], target, length);
+                            : BranchPage.search(mappedFile, offsets[top], target, length);
             pushChild();
         }
         int top = depth - 1;
@@ -120,11 +122,11 @@ public final class TreeCursor {
         int index =
                 node != null
                         ? node.search(target, length)
-                        : LeafPage.search(map, offsets[top], target, length);
-        exact = index >= 0;
-        indexes[top] = exact ? index : -index - 1;
+                        : LeafPage.search(mappedFile, offsets[top], target, length);
+        seekFoundKey = index >= 0;
+        indexes[top] = seekFoundKey ? index : -index - 1;
         if (indexes[top] < count(top)) {
-            return arrive();
+            return setCurrentElement();
         }
         int pastEnd = indexes[top];
         if (stepForward()) {
@@ -137,11 +139,11 @@ public final class TreeCursor {
     }
 
     public boolean next() {
-        int steps = stepsInLeaf;
+        int steps = remainingInLeaf;
         if (steps > 0) {
-            stepsInLeaf = steps - 1;
+            remainingInLeaf = steps - 1;
             indexes[depth - 1]++;
-            element += LeafPage.ELEMENT_SIZE;
+            elementOffset += LeafPage.ELEMENT_SIZE;
             return true;
         }
         return nextSlow();
@@ -154,7 +156,7 @@ public final class TreeCursor {
         if (isStale()) {
             boolean found = seek(key, keyLength);
             // If the key is gone, the seek has already moved to its successor, if there is one.
-            if (!found || !exact) {
+            if (!found || !seekFoundKey) {
                 return found;
             }
         }
@@ -171,12 +173,9 @@ public final class TreeCursor {
         return stepBack();
     }
 
-    /**
-     * Whether the tree has changed since the cursor reached its key. Only a tree with a {@code
-     * space} is writable.
-     */
+    /** Whether the tree has changed since the cursor reached its key. */
     private boolean isStale() {
-        return tree.space != null && changesSeen != tree.changes() && keyLength >= 0;
+        return tree.space != null && changesSeen != tree.changeCount() && keyLength >= 0;
     }
 
     private boolean stepForward() {
@@ -193,13 +192,13 @@ public final class TreeCursor {
             indexes[level]++;
             descendFirst();
             if (count(depth - 1) > 0) {
-                return arrive();
+                return setCurrentElement();
             }
         }
     }
 
     private boolean stepBack() {
-        stepsInLeaf = 0;
+        remainingInLeaf = 0;
         while (true) {
             int level = depth - 1;
             while (level >= 0 && indexes[level] <= 0) {
@@ -207,7 +206,7 @@ public final class TreeCursor {
             }
             if (level < 0) {
                 first(); // there is no previous element, so stay on the first one
-                stepsInLeaf = 0;
+                remainingInLeaf = 0;
                 onElement = false;
                 return false;
             }
@@ -215,21 +214,21 @@ public final class TreeCursor {
             indexes[level]--;
             descendLast();
             if (count(depth - 1) > 0) {
-                return arrive();
+                return setCurrentElement();
             }
         }
     }
 
     /** Makes the element at the end of the path the current one. Always returns true. */
-    private boolean arrive() {
+    private boolean setCurrentElement() {
         onElement = true;
         int top = depth - 1;
         leaf = nodes[top];
         if (leaf == null) {
-            element = LeafPage.element(offsets[top], indexes[top]);
+            elementOffset = LeafPage.element(offsets[top], indexes[top]);
         }
         if (tree.space == null) {
-            stepsInLeaf = PageHeader.count(map, offsets[top]) - 1 - indexes[top];
+            remainingInLeaf = PageHeader.count(mappedFile, offsets[top]) - 1 - indexes[top];
         } else {
             rememberCurrentKey();
         }
@@ -243,22 +242,22 @@ public final class TreeCursor {
         }
         MemorySegment.copy(segment(), ValueLayout.JAVA_BYTE, keyOffset(), key, 0, length);
         keyLength = length;
-        changesSeen = tree.changes();
+        changesSeen = tree.changeCount();
     }
 
     private void rememberKey(byte[] target, int length) {
         if (tree.space != null) {
             key = Arrays.copyOf(target, Math.max(length, 64));
             keyLength = length;
-            changesSeen = tree.changes();
+            changesSeen = tree.changeCount();
         }
     }
 
     private void pushRoot() {
         depth = 0;
-        stepsInLeaf = 0;
+        remainingInLeaf = 0;
         onElement = false;
-        PageNode root = tree.root();
+        PageNode root = tree.loadedRoot();
         push(root, root == null ? tree.rootOffset() : 0);
     }
 
@@ -271,8 +270,8 @@ public final class TreeCursor {
             offsets = Arrays.copyOf(offsets, depth * 2);
             indexes = Arrays.copyOf(indexes, depth * 2);
         }
-        if (entered != null && node == null) {
-            entered.accept(offset);
+        if (onPageEntered != null && node == null) {
+            onPageEntered.accept(offset);
         }
         nodes[depth] = node;
         offsets[depth] = offset;
@@ -285,11 +284,11 @@ public final class TreeCursor {
         PageNode node = nodes[top];
         if (node == null) {
             long element = BranchPage.element(offsets[top], indexes[top]);
-            push(/* node= */ null, locate(BranchPage.child(map, element)));
+            push(/* node= */ null, locate(BranchPage.child(mappedFile, element)));
             return;
         }
         PageNode child = node.childNode(indexes[top]);
-        push(child, child != null ? 0 : locate(node.child(indexes[top])));
+        push(child, child != null ? 0 : locate(node.childPage(indexes[top])));
     }
 
     private long locate(long page) {
@@ -311,12 +310,12 @@ public final class TreeCursor {
 
     private boolean isLeaf(int level) {
         PageNode node = nodes[level];
-        return node != null ? node.isLeaf() : PageHeader.isLeaf(map, offsets[level]);
+        return node != null ? node.isLeaf() : PageHeader.isLeaf(mappedFile, offsets[level]);
     }
 
     private int count(int level) {
         PageNode node = nodes[level];
-        return node != null ? node.count() : PageHeader.count(map, offsets[level]);
+        return node != null ? node.count() : PageHeader.count(mappedFile, offsets[level]);
     }
 
     // ---------------------------------------------------------------- the element
@@ -333,19 +332,23 @@ public final class TreeCursor {
     /** The memory that {@link #keyOffset} and {@link #valueOffset} refer to. */
     public MemorySegment segment() {
         PageNode node = leaf;
-        return node != null ? node.space.segment(node.place(indexes[depth - 1])) : map;
+        return node != null
+                ? node.space.segment(node.materializeKeyValue(indexes[depth - 1]))
+                : mappedFile;
     }
 
     public long keyOffset() {
         PageNode node = leaf;
         return node != null
-                ? NodeSpace.offset(node.place(indexes[depth - 1]))
-                : LeafPage.keyOffset(map, element);
+                ? NodeSpace.offset(node.materializeKeyValue(indexes[depth - 1]))
+                : LeafPage.keyOffset(mappedFile, elementOffset);
     }
 
     public int keySize() {
         PageNode node = leaf;
-        return node != null ? node.keySize(indexes[depth - 1]) : LeafPage.keySize(map, element);
+        return node != null
+                ? node.keySize(indexes[depth - 1])
+                : LeafPage.keySize(mappedFile, elementOffset);
     }
 
     public long valueOffset() {
@@ -354,12 +357,16 @@ public final class TreeCursor {
 
     public int valueSize() {
         PageNode node = leaf;
-        return node != null ? node.valueSize(indexes[depth - 1]) : LeafPage.valueSize(map, element);
+        return node != null
+                ? node.valueSize(indexes[depth - 1])
+                : LeafPage.valueSize(mappedFile, elementOffset);
     }
 
     public boolean isBucket() {
         PageNode node = leaf;
-        return node != null ? node.isBucket(indexes[depth - 1]) : LeafPage.isBucket(map, element);
+        return node != null
+                ? node.isBucket(indexes[depth - 1])
+                : LeafPage.isBucket(mappedFile, elementOffset);
     }
 
     public byte[] keyBytes() {

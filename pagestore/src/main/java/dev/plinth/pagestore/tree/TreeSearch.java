@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds keys in the committed pages of a tree. It allocates nothing, and any thread may use it.
  *
- * <p>Pages are only validated on their first use. After that, each level costs the test of a bit
- * that records the validation, and a search, which starts at a {@link KeyEstimate} if there is one.
+ * <p>A page is only validated on its first use; later uses just test a bit. If possible, the search
+ * within a page starts at a guess of the key's position ({@link KeyPositionEstimate}).
  */
 public final class TreeSearch {
     public static final long NOT_FOUND = -1;
@@ -29,47 +29,53 @@ public final class TreeSearch {
     /**
      * Finds a key.
      *
-     * @param offset where the root page starts in the mapping
+     * @param rootOffset where the root page starts in the mapping
      * @return the offset of the leaf element with this key, or {@link #NOT_FOUND}
      */
-    public static long find(Pages pages, long offset, byte[] key, int keyLength) {
-        return find(pages, offset, key, keyLength, /* entered= */ null);
+    public static long find(Pages pages, long rootOffset, byte[] key, int keyLength) {
+        return find(pages, rootOffset, key, keyLength, /* onLeafEntered= */ null);
     }
 
     /**
      * Finds a key, and reports which leaf it has searched.
      *
-     * @param entered gets the offset of that leaf, whether or not it has the key; may be null
+     * @param onLeafEntered gets the offset of that leaf, whether or not it has the key; may be null
      */
     public static long find(
-            Pages pages, long offset, byte[] key, int keyLength, @Nullable LongConsumer entered) {
+            Pages pages,
+            long rootOffset,
+            byte[] key,
+            int keyLength,
+            @Nullable LongConsumer onLeafEntered) {
         MemorySegment map = pages.map();
-        boolean usesEstimates = KeyEstimate.suits(key, keyLength);
-        float estimate = KeyEstimate.NONE;
+        boolean usesEstimates = KeyPositionEstimate.isUsefulFor(key, keyLength);
+        float estimate = KeyPositionEstimate.NONE;
         // The branch element that has the first key after the current page. The last page of a
         // level has none.
-        long upper = NO_ELEMENT;
-        long page = offset;
-        for (int depth = 1; !PageHeader.isLeaf(map, page); depth++) {
-            int index = BranchPage.search(map, page, key, keyLength, estimate);
-            long element = BranchPage.element(page, index);
-            if (index + 1 < PageHeader.count(map, page)) {
-                upper = element + BranchPage.ELEMENT_SIZE;
+        long upperBoundElement = NO_ELEMENT;
+        long pageOffset = rootOffset;
+        for (int depth = 1; !PageHeader.isLeaf(map, pageOffset); depth++) {
+            int index = BranchPage.search(map, pageOffset, key, keyLength, estimate);
+            long element = BranchPage.element(pageOffset, index);
+            if (index + 1 < PageHeader.count(map, pageOffset)) {
+                upperBoundElement = element + BranchPage.ELEMENT_SIZE;
             }
-            page = pages.locate(BranchPage.child(map, element));
+            pageOffset = pages.locate(BranchPage.child(map, element));
             if (depth == Pages.DEPTH_MAX) {
-                throw tooDeep(pages, page);
+                throw tooDeep(pages, pageOffset);
             }
-            prefetch(map, page);
-            if (usesEstimates && upper != NO_ELEMENT) {
-                estimate = KeyEstimate.between(map, element, upper, key, keyLength);
+            prefetch(map, pageOffset);
+            if (usesEstimates && upperBoundElement != NO_ELEMENT) {
+                estimate =
+                        KeyPositionEstimate.fractionBetween(
+                                map, element, upperBoundElement, key, keyLength);
             }
         }
-        if (entered != null) {
-            entered.accept(page);
+        if (onLeafEntered != null) {
+            onLeafEntered.accept(pageOffset);
         }
-        int index = LeafPage.search(map, page, key, keyLength, estimate);
-        return index < 0 ? NOT_FOUND : LeafPage.element(page, index);
+        int index = LeafPage.search(map, pageOffset, key, keyLength, estimate);
+        return index < 0 ? NOT_FOUND : LeafPage.element(pageOffset, index);
     }
 
     /**
@@ -77,10 +83,10 @@ public final class TreeSearch {
      * memory once instead of several times. Java has no prefetch instruction, but the processor
      * also overlaps loads that do not depend on each other.
      */
-    static void prefetch(MemorySegment map, long page) {
+    static void prefetch(MemorySegment map, long pageOffset) {
         int sum = 0;
         for (int at = 0; at < PREFETCH_BYTES; at += CACHE_LINE_BYTES) {
-            sum += map.get(Bytes.INT, page + at);
+            sum += map.get(Bytes.INT, pageOffset + at);
         }
         // The compiler would remove loads whose result nobody uses.
         if (sum == Integer.MIN_VALUE) {

@@ -19,18 +19,18 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BucketMap<K, V> {
     final Bucket bucket;
-    final Codec<K> keys;
-    final Codec<V> values;
+    final Codec<K> keyCodec;
+    final Codec<V> valueCodec;
 
-    private BucketMap(Bucket bucket, Codec<K> keys, Codec<V> values) {
+    private BucketMap(Bucket bucket, Codec<K> keyCodec, Codec<V> valueCodec) {
         this.bucket = bucket;
-        this.keys = keys;
-        this.values = values;
+        this.keyCodec = keyCodec;
+        this.valueCodec = valueCodec;
     }
 
     /** A view of any bucket. */
-    public static <K, V> BucketMap<K, V> of(Bucket bucket, Codec<K> keys, Codec<V> values) {
-        return new BucketMap<>(bucket, keys, values);
+    public static <K, V> BucketMap<K, V> of(Bucket bucket, Codec<K> keyCodec, Codec<V> valueCodec) {
+        return new BucketMap<>(bucket, keyCodec, valueCodec);
     }
 
     /**
@@ -40,7 +40,7 @@ public final class BucketMap<K, V> {
      * @throws DatabaseException.BucketNotFound if a read transaction has no such bucket
      */
     public static <K, V> BucketMap<K, V> open(
-            Transaction transaction, String name, Codec<K> keys, Codec<V> values) {
+            Transaction transaction, String name, Codec<K> keyCodec, Codec<V> valueCodec) {
         byte[] bytes = Codec.STRING.encode(name);
         Bucket bucket =
                 transaction instanceof WriteTransaction writer
@@ -49,7 +49,7 @@ public final class BucketMap<K, V> {
         if (bucket == null) {
             throw new DatabaseException.BucketNotFound();
         }
-        return of(bucket, keys, values);
+        return of(bucket, keyCodec, valueCodec);
     }
 
     /** The bucket that this is a view of. */
@@ -59,8 +59,8 @@ public final class BucketMap<K, V> {
 
     /** The value of a key, or null if there is none. */
     public @Nullable V get(K key) {
-        byte[] value = bucket.getBytes(keys.encode(key));
-        return value == null ? null : values.decode(value);
+        byte[] value = bucket.getBytes(keyCodec.encode(key));
+        return value == null ? null : valueCodec.decode(value);
     }
 
     /** The value of a key, or {@code fallback} if there is none. */
@@ -71,17 +71,17 @@ public final class BucketMap<K, V> {
 
     /** Inserts or replaces a value. */
     public void put(K key, V value) {
-        bucket.put(keys.encode(key), values.encode(value));
+        bucket.put(keyCodec.encode(key), valueCodec.encode(value));
     }
 
     /** Inserts a value unless its key has one. Returns whether it has inserted it. */
     public boolean putIfAbsent(K key, V value) {
-        return bucket.putIfAbsent(keys.encode(key), values.encode(value));
+        return bucket.putIfAbsent(keyCodec.encode(key), valueCodec.encode(value));
     }
 
     /** Deletes a key. Does nothing if it does not exist. */
     public void delete(K key) {
-        bucket.delete(keys.encode(key));
+        bucket.delete(keyCodec.encode(key));
     }
 
     /** The entry with the greatest key that is not above this one, or null. */

@@ -29,13 +29,13 @@ public final class Codec<T> {
     public static final Codec<Integer> INT =
             of(
                     value -> ByteBuffer.allocate(4).putInt(value ^ Integer.MIN_VALUE).array(),
-                    bytes -> number(bytes, Integer.BYTES).getInt() ^ Integer.MIN_VALUE);
+                    bytes -> wrapNumber(bytes, Integer.BYTES).getInt() ^ Integer.MIN_VALUE);
 
     /** Eight bytes, big-endian. The sign bit is inverted, so that negative numbers come first. */
     public static final Codec<Long> LONG =
             of(
                     value -> ByteBuffer.allocate(8).putLong(value ^ Long.MIN_VALUE).array(),
-                    bytes -> number(bytes, Long.BYTES).getLong() ^ Long.MIN_VALUE);
+                    bytes -> wrapNumber(bytes, Long.BYTES).getLong() ^ Long.MIN_VALUE);
 
     /** Eight bytes, in the order of {@link Double#compare}. */
     public static final Codec<Double> DOUBLE =
@@ -95,7 +95,7 @@ public final class Codec<T> {
         return text;
     }
 
-    private static ByteBuffer number(byte[] bytes, int length) {
+    private static ByteBuffer wrapNumber(byte[] bytes, int length) {
         if (bytes.length != length) {
             throw new IllegalArgumentException(
                     "expected a number of " + length + " bytes, but found " + bytes.length);
@@ -105,7 +105,8 @@ public final class Codec<T> {
 
     /**
      * Inverts all bits of a negative double except the sign, so that the longs sort like the
-     * doubles. As they are, the bits grow with the magnitude. Applying this twice restores them.
+     * doubles. Without this, negative doubles would sort in reverse. Applying it twice restores the
+     * bits.
      */
     private static long mirrorNegative(long bits) {
         return bits < 0 ? bits ^ Long.MAX_VALUE : bits;

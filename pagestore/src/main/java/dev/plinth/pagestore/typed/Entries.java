@@ -14,8 +14,9 @@ import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A range of a {@link BucketMap}'s entries, in one direction. Immutable: each bound returns a
- * narrower range. Bounds refer to the order of the keys, whatever the direction.
+ * A range of a {@link BucketMap}'s entries, in one direction. Immutable: methods such as {@link
+ * #from} and {@link #before} return a narrower range. They refer to the ascending order of the
+ * keys, even if the range is reversed.
  *
  * <p>Iterators and streams read the bucket as they advance, so use them before the transaction
  * ends. They need not be closed. A write transaction may change the bucket meanwhile; they then
@@ -65,8 +66,8 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
     /** The entries whose key's bytes begin with those of the prefix. */
     public Entries<K, V> withPrefix(K prefix) {
         byte[] bytes = encode(prefix);
-        // The range ends at the prefix without its trailing 0xFF bytes, with its last byte
-        // increased. If nothing is left of the prefix, there is no upper bound.
+        // To get the end of the range, drop the prefix's trailing 0xFF bytes and increment its last
+        // byte. If no byte is left, there is no upper bound.
         int length = bytes.length;
         while (length > 0 && bytes[length - 1] == (byte) 0xFF) {
             length--;
@@ -109,7 +110,7 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
 
     /** Encodes a key. Returns a copy, because the bytes may be an array that the caller reuses. */
     private byte[] encode(K key) {
-        return map.keys.encode(key).clone();
+        return map.keyCodec.encode(key).clone();
     }
 
     /** Returns the least key that is greater than this one, by appending a zero byte. */
@@ -137,28 +138,28 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
         private boolean hasEnded;
 
         /** The key and the value that {@link #hasNext} has read ahead. */
-        private Map.@Nullable Entry<byte[], byte[]> ahead;
+        private Map.@Nullable Entry<byte[], byte[]> nextEntry;
 
         /** The key that {@link #next} has returned last; null if there is none to remove. */
-        private byte @Nullable [] removable;
+        private byte @Nullable [] lastReturnedKey;
 
         @Override
         public boolean hasNext() {
             if (!map.bucket.transaction().isOpen()) {
                 throw new DatabaseException.TransactionClosed();
             }
-            while (ahead == null && !hasEnded) {
-                byte[] key = step() ? cursor.keyBytes() : null;
+            while (nextEntry == null && !hasEnded) {
+                byte[] key = advanceCursor() ? cursor.keyBytes() : null;
                 if (key == null || Arrays.compareUnsigned(key, start) < 0 || !isBelowEnd(key)) {
                     hasEnded = true;
                 } else if (!cursor.isBucket()) {
-                    ahead = Map.entry(key, cursor.valueBytes());
+                    nextEntry = Map.entry(key, cursor.valueBytes());
                 }
             }
-            return ahead != null;
+            return nextEntry != null;
         }
 
-        private boolean step() {
+        private boolean advanceCursor() {
             if (hasStarted) {
                 return isReversed ? cursor.previous() : cursor.next();
             }
@@ -171,24 +172,25 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
 
         @Override
         public Map.Entry<K, V> next() {
-            Map.Entry<byte[], byte[]> entry = hasNext() ? ahead : null;
+            Map.Entry<byte[], byte[]> entry = hasNext() ? nextEntry : null;
             if (entry == null) {
                 throw new NoSuchElementException();
             }
-            ahead = null;
+            nextEntry = null;
             byte[] key = entry.getKey();
             // The decoder may give its array to the caller, who may change it.
-            removable = map.bucket.transaction() instanceof WriteTransaction ? key.clone() : key;
-            return Map.entry(map.keys.decode(key), map.values.decode(entry.getValue()));
+            lastReturnedKey =
+                    map.bucket.transaction() instanceof WriteTransaction ? key.clone() : key;
+            return Map.entry(map.keyCodec.decode(key), map.valueCodec.decode(entry.getValue()));
         }
 
         @Override
         public void remove() {
-            if (removable == null) {
+            if (lastReturnedKey == null) {
                 throw new IllegalStateException("call next before each remove");
             }
-            map.bucket.delete(removable);
-            removable = null;
+            map.bucket.delete(lastReturnedKey);
+            lastReturnedKey = null;
         }
     }
 }

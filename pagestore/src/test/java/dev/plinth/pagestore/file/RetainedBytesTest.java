@@ -9,18 +9,18 @@ class RetainedBytesTest {
 
     @Test
     void memoryOfABurstOutlastsAFewSmallTransactionsButNotMany() {
-        assertThat(retained.after(1L << 30)).isEqualTo(RetainedBytes.BYTES_MAX);
-        assertThat(retained.after(0)).isGreaterThan(RetainedBytes.BYTES_MAX / 2);
+        assertThat(retained.updateLimit(1L << 30)).isEqualTo(RetainedBytes.BYTES_MAX);
+        assertThat(retained.updateLimit(0)).isGreaterThan(RetainedBytes.BYTES_MAX / 2);
         for (int i = 0; i < 60; i++) {
-            var _ = retained.after(0);
+            var _ = retained.updateLimit(0);
         }
-        assertThat(retained.after(0)).isEqualTo(RetainedBytes.BYTES_MIN);
+        assertThat(retained.updateLimit(0)).isEqualTo(RetainedBytes.BYTES_MIN);
     }
 
     @Test
     void steadyLoadKeepsWhatItNeeds() {
         for (int i = 0; i < 100; i++) {
-            assertThat(retained.after(10 << 20)).isEqualTo(10 << 20);
+            assertThat(retained.updateLimit(10 << 20)).isEqualTo(10 << 20);
         }
     }
 }

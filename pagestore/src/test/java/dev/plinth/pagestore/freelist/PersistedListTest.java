@@ -52,7 +52,7 @@ class PersistedListTest {
         for (int i = 0; i < frees; i++) {
             long page = random.nextLong(2, oldHighWaterMark);
             boolean isList = page >= listFirst && page < listFirst + listPages;
-            if (!freelist.contains(page) && !isList && !contains(taken, page)) {
+            if (!freelist.isFreeOrPending(page) && !isList && !contains(taken, page)) {
                 freelist.free(txid, page, 1);
             }
         }
@@ -60,7 +60,7 @@ class PersistedListTest {
         long oldPages = listPages;
         writeList();
         if (commit) {
-            freelist.listCommitted();
+            freelist.onStoredListCommitted();
             commits++;
             assertThat(Arrays.equals(persisted(), freelist.freeAndPendingPages()))
                     .as("list in the file, commit %d", commits)
@@ -93,14 +93,14 @@ class PersistedListTest {
             freelist.free(txid, listFirst, listPages);
         }
         long countMax = freelist.freeCount() + freelist.pendingCount();
-        listPages = freelist.listPages(FreelistPage.pagesFor(countMax, PAGE_SIZE));
-        listFirst = freelist.allocateForList(txid, listPages);
+        listPages = freelist.pagesForStoredList(FreelistPage.pagesFor(countMax, PAGE_SIZE));
+        listFirst = freelist.allocateForStoredList(txid, listPages);
         if (listFirst == 0) {
             listFirst = grow(listPages);
         }
-        freelist.setAsideForList(listFirst, listPages);
+        freelist.reserveForStoredList(listFirst, listPages);
         Map<Long, MemorySegment> pieces = new HashMap<>();
-        freelist.writeList(
+        freelist.writeStoredList(
                 listFirst,
                 listPages,
                 PAGE_SIZE,

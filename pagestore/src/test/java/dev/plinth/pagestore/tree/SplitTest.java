@@ -90,9 +90,9 @@ class SplitTest {
             NodeSpace space = new NodeSpace(pages, arena, new TreeCounters(), false);
             BucketTree tree = BucketTree.at(pages, space, ROOT_PAGE, 0);
             for (int i = 0; i < 4; i++) {
-                tree.append(key(i), huge, i);
+                tree.putFromSource(key(i), huge, i);
             }
-            assertThat(new Split(tree).pieces(tree.rootNode(), 0, true)).containsExactly(2, 4);
+            assertThat(new Split(tree).pieceEnds(tree.loadRoot(), 0, true)).containsExactly(2, 4);
         } finally {
             arena.close();
         }

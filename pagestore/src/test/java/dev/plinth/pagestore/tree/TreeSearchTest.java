@@ -105,12 +105,16 @@ class TreeSearchTest {
         MemorySegment branch = page(9, false);
         long one = BranchPage.element(0, 0);
         long seventeen = BranchPage.element(0, 8);
-        assertThat(KeyEstimate.between(branch, one, seventeen, number(1), 8)).isEqualTo(0f);
-        assertThat(KeyEstimate.between(branch, one, seventeen, number(13), 8)).isEqualTo(0.75f);
-        assertThat(KeyEstimate.between(branch, one, seventeen, number(0), 8)).isNegative();
-        assertThat(KeyEstimate.between(branch, one, one, number(1), 8)).isNegative();
-        assertThat(KeyEstimate.suits(number(13), 8)).isTrue();
-        assertThat(KeyEstimate.suits("/registry/pods".getBytes(UTF_8), 14)).isFalse();
+        assertThat(KeyPositionEstimate.fractionBetween(branch, one, seventeen, number(1), 8))
+                .isEqualTo(0f);
+        assertThat(KeyPositionEstimate.fractionBetween(branch, one, seventeen, number(13), 8))
+                .isEqualTo(0.75f);
+        assertThat(KeyPositionEstimate.fractionBetween(branch, one, seventeen, number(0), 8))
+                .isNegative();
+        assertThat(KeyPositionEstimate.fractionBetween(branch, one, one, number(1), 8))
+                .isNegative();
+        assertThat(KeyPositionEstimate.isUsefulFor(number(13), 8)).isTrue();
+        assertThat(KeyPositionEstimate.isUsefulFor("/registry/pods".getBytes(UTF_8), 14)).isFalse();
     }
 
     @Test

@@ -14,8 +14,8 @@ public final class Wire {
     private Wire() {}
 
     /**
-     * The size of a varint in bytes. Each byte holds 7 of the value's significant bits, of which
-     * there is at least one. The formula divides their number by 7, rounding up.
+     * The size of a varint in bytes: the number of significant bits (at least one), divided by 7
+     * and rounded up. The 70 is 64 bits plus 6 for the rounding.
      */
     public static int varintSize(long value) {
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;

@@ -79,7 +79,7 @@ public final class IdSet {
     }
 
     /** How many ids are in only one of the two sets. */
-    public int symmetricDifference(IdSet other) {
+    public int symmetricDifferenceSize(IdSet other) {
         int common = 0;
         for (long id : ids) {
             if (other.contains(id)) {

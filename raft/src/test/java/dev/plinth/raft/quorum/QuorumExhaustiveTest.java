@@ -117,7 +117,7 @@ class QuorumExhaustiveTest {
         assertThat(set.without(77)).isSameAs(set);
         assertThat(IdSet.of(5).without(5)).isSameAs(IdSet.EMPTY);
         assertThat(set.hashCode()).isEqualTo(set.without(77).hashCode());
-        assertThat(set.symmetricDifference(IdSet.of(1, 2))).isEqualTo(4);
+        assertThat(set.symmetricDifferenceSize(IdSet.of(1, 2))).isEqualTo(4);
         assertThat(new JointConfig(IdSet.of(1), IdSet.EMPTY).isSingleton()).isTrue();
         assertThat(new JointConfig(IdSet.of(1), IdSet.of(2)).isSingleton()).isFalse();
         assertThat(new JointConfig(IdSet.of(1, 2), IdSet.EMPTY).isSingleton()).isFalse();

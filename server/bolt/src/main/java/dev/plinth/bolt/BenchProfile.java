@@ -17,19 +17,20 @@ import org.jspecify.annotations.Nullable;
  */
 final class BenchProfile implements AutoCloseable {
     private final String mode;
-    private final List<Path> targets;
+    private final List<Path> outputFiles;
     private @Nullable Recording recording;
 
     /**
      * Creates a profile without starting it.
      *
      * @param mode {@code w} to record the writes, {@code r} the reads, or {@code rw} both
-     * @param paths resolves the name of a file
+     * @param resolvePath resolves the name of a file
      * @param files names of the files to write; empty ones are ignored
      */
-    BenchProfile(String mode, Function<String, Path> paths, String... files) {
+    BenchProfile(String mode, Function<String, Path> resolvePath, String... files) {
         this.mode = mode;
-        this.targets = Stream.of(files).filter(file -> !file.isEmpty()).map(paths).toList();
+        this.outputFiles =
+                Stream.of(files).filter(file -> !file.isEmpty()).map(resolvePath).toList();
     }
 
     void beforeWrites() throws CommandFailure {
@@ -55,7 +56,7 @@ final class BenchProfile implements AutoCloseable {
     }
 
     private void start() throws CommandFailure {
-        if (targets.isEmpty()) {
+        if (outputFiles.isEmpty()) {
             return;
         }
         try {
@@ -76,7 +77,7 @@ final class BenchProfile implements AutoCloseable {
         recording = null;
         try (running) {
             running.stop();
-            for (Path target : targets) {
+            for (Path target : outputFiles) {
                 dump(running, target);
             }
         }

@@ -76,12 +76,12 @@ final class BoltBenchCommand extends BoltCommand {
                         flags().text("read-mode"),
                         operations,
                         batch <= 0 ? operations : batch,
-                        atLeast("--key-size", flags().number("key-size"), Integer.BYTES),
-                        atLeast("--value-size", flags().number("value-size"), /* min= */ 0),
+                        requireAtLeast("--key-size", flags().number("key-size"), Integer.BYTES),
+                        requireAtLeast("--value-size", flags().number("value-size"), /* min= */ 0),
                         GoNumbers.parseFloat(flags().text("fill-percent")));
         Path path = flags().text("path").isEmpty() ? temporaryFile() : path(flags().text("path"));
         // Keep a file that existed before. bbolt removes it, even if it was the user's database.
-        boolean staysAfterwards = flags().isOn("work") || Files.exists(path);
+        boolean keepsFile = flags().isOn("work") || Files.exists(path);
         if (flags().isOn("work")) {
             context().err().println("work: " + path);
         }
@@ -94,13 +94,13 @@ final class BoltBenchCommand extends BoltCommand {
                         flags().text("blockprofile"))) {
             measure(path, load, profile);
         } finally {
-            if (!staysAfterwards) {
+            if (!keepsFile) {
                 remove(path);
             }
         }
     }
 
-    private static int atLeast(String flag, long value, int min) throws CommandFailure {
+    private static int requireAtLeast(String flag, long value, int min) throws CommandFailure {
         if (value < min || value > Integer.MAX_VALUE) {
             throw new CommandFailure(flag + " must be at least " + min + ", but got " + value);
         }
@@ -109,7 +109,7 @@ final class BoltBenchCommand extends BoltCommand {
 
     private Path temporaryFile() {
         return context()
-                .temporary()
+                .tempDirectory()
                 .resolve("bolt-bench-" + Long.toUnsignedString(context().random().nextLong()));
     }
 
@@ -197,13 +197,16 @@ final class BoltBenchCommand extends BoltCommand {
     }
 
     private void printGoBench(String name, Result result) {
-        double each = result.operations == 0 ? 0 : (double) result.nanos / result.operations;
+        double nanosPerOperation =
+                result.operations == 0 ? 0 : (double) result.nanos / result.operations;
         // Go's benchmarks print fewer decimals the longer one operation takes.
         String format =
-                each >= 999.95 || each == 0
+                nanosPerOperation >= 999.95 || nanosPerOperation == 0
                         ? "%10.0f"
-                        : each >= 99.995 ? "%12.1f" : each >= 9.9995 ? "%13.2f" : "%14.3f";
-        String number = String.format(Locale.ROOT, format, each);
+                        : nanosPerOperation >= 99.995
+                                ? "%12.1f"
+                                : nanosPerOperation >= 9.9995 ? "%13.2f" : "%14.3f";
+        String number = String.format(Locale.ROOT, format, nanosPerOperation);
         out().printf(Locale.ROOT, "%s\t%8d\t%s ns/op%n", name, result.operations, number);
     }
 }

@@ -31,7 +31,7 @@ final class BoltBenchmark {
     private final LongAdder completedReads = new LongAdder();
 
     /** The written keys, if they are to be read in random order. */
-    private final List<NestedKey> keys = new ArrayList<>();
+    private final List<NestedKey> writtenKeys = new ArrayList<>();
 
     private int counter;
 
@@ -112,7 +112,7 @@ final class BoltBenchmark {
             byte[] key = nextKey();
             bucket.put(key, value);
             if (load.readMode.equals("rnd")) {
-                keys.add(new NestedKey(name, key));
+                writtenKeys.add(new NestedKey(name, key));
             }
             completedWrites.increment();
         }
@@ -130,7 +130,7 @@ final class BoltBenchmark {
                             throw new CommandFailure(
                                     "bench: read: invalid read mode: " + load.readMode);
                 };
-        Collections.shuffle(keys, new Random(context.random().nextLong()));
+        Collections.shuffle(writtenKeys, new Random(context.random().nextLong()));
         try (ReadTransaction transaction = database.beginRead()) {
             long start = context.clock().monotonicNanos();
             do {
@@ -138,7 +138,7 @@ final class BoltBenchmark {
                 if (top == null) {
                     return;
                 }
-                long reads = isRandom ? readListed(top) : readAll(top);
+                long reads = isRandom ? readWrittenKeys(top) : readAll(top);
                 completedReads.add(reads);
                 // Random keys may repeat, so only sequential ones must give as many reads as puts.
                 if (!load.isRandom() && reads != load.operations) {
@@ -172,14 +172,14 @@ final class BoltBenchmark {
         return reads;
     }
 
-    private long readListed(Bucket top) throws CommandFailure {
+    private long readWrittenKeys(Bucket top) throws CommandFailure {
         ByteView value = new ByteView();
-        for (NestedKey each : keys) {
+        for (NestedKey each : writtenKeys) {
             Bucket bucket = each.bucket == null ? top : top.bucket(each.bucket);
             if (bucket == null || !bucket.get(each.key, value)) {
                 throw new CommandFailure("bench: read: invalid value");
             }
         }
-        return keys.size();
+        return writtenKeys.size();
     }
 }

@@ -12,7 +12,7 @@ final class BoltCheckCommand extends BoltCommand {
     /** What bbolt prints after the findings, whatever they are. */
     private static final String BBOLT_FAILURE = "invalid value";
 
-    private long findings;
+    private long findingCount;
 
     BoltCheckCommand(BoltContext context) {
         super(
@@ -22,22 +22,22 @@ final class BoltCheckCommand extends BoltCommand {
                         .flags(
                                 Flag.unsigned(
                                         "from-page",
-                                        /* initial= */ 0,
+                                        /* defaultValue= */ 0,
                                         "check db integrity starting from the given page ID")));
     }
 
     @Override
     void execute() throws CommandFailure {
-        try (InspectedFile file = inspectWithFreePages()) {
+        try (InspectedFile file = openWithFreePages()) {
             file.check(
                     new CheckOptions(flags().number("from-page"), /* printableKeys= */ true),
                     finding -> {
                         out().println(finding.text());
-                        findings++;
+                        findingCount++;
                     });
         }
-        if (findings > 0) {
-            out().println(findings + " errors found");
+        if (findingCount > 0) {
+            out().println(findingCount + " errors found");
             throw new CommandFailure(BBOLT_FAILURE);
         }
         out().println("OK");

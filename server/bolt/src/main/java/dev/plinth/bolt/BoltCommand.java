@@ -93,7 +93,7 @@ abstract class BoltCommand extends ToolCommand {
         }
     }
 
-    /** The page ids that follow the first argument. Ignores empty words. */
+    /** The page ids that follow the first argument. Ignores empty arguments. */
     final List<Long> pageIds() throws CommandFailure {
         List<Long> ids = new ArrayList<>();
         for (String word : arguments().subList(1, arguments().size())) {
@@ -105,7 +105,7 @@ abstract class BoltCommand extends ToolCommand {
     }
 
     /** Fails if the output is the file in the first argument, perhaps under another name. */
-    final void requireOtherFile(Path output) throws CommandFailure {
+    final void requireDifferentFromSource(Path output) throws CommandFailure {
         Path source = source();
         try {
             if (!disk().exists(output)) {
@@ -124,8 +124,8 @@ abstract class BoltCommand extends ToolCommand {
     }
 
     /** Opens the file in the first argument, and fails if its list of free pages is damaged. */
-    final InspectedFile inspectWithFreePages() throws CommandFailure {
-        InspectedFile file = inspect();
+    final InspectedFile openWithFreePages() throws CommandFailure {
+        InspectedFile file = openForInspection();
         try {
             file.loadFreePages();
             return file;
@@ -147,7 +147,7 @@ abstract class BoltCommand extends ToolCommand {
     }
 
     /** Opens the file in the first argument for inspection. */
-    final InspectedFile inspect() throws CommandFailure {
+    final InspectedFile openForInspection() throws CommandFailure {
         return InspectedFile.open(disk(), source(), context.lockWait());
     }
 
@@ -160,17 +160,17 @@ abstract class BoltCommand extends ToolCommand {
             case DatabaseException.Invalid _,
                     DatabaseException.VersionMismatch _,
                     DatabaseException.ChecksumMismatch _ ->
-                    new CommandFailure(e.reason(), metaFindings());
+                    new CommandFailure(e.reason(), describeMetaPages());
             case DatabaseException.BucketNotFound _,
                     DatabaseException.BucketExists _,
                     DatabaseException.IncompatibleValue _ ->
                     new CommandFailure(e.reason());
-            default -> new CommandFailure(explained(String.valueOf(e.getMessage())));
+            default -> new CommandFailure(explainEof(String.valueOf(e.getMessage())));
         };
     }
 
     /** Describes each meta page, for the operator of a file that cannot be opened. */
-    private List<String> metaFindings() {
+    private List<String> describeMetaPages() {
         List<String> findings = new ArrayList<>();
         // The page size in the first meta page says where the second one begins.
         int pageSize = 0;
@@ -186,7 +186,7 @@ abstract class BoltCommand extends ToolCommand {
                                                 + Long.toUnsignedString(page.fields().txid())
                                         : page.validity().text() + ": " + page.finding()));
             } catch (DatabaseException e) {
-                findings.add(place + explained(e.reason()));
+                findings.add(place + explainEof(e.reason()));
             }
         }
         return findings;
@@ -196,7 +196,7 @@ abstract class BoltCommand extends ToolCommand {
      * Adds an explanation to a message that only says "EOF" or "unexpected EOF", as bbolt and the
      * page store do.
      */
-    static String explained(String message) {
+    static String explainEof(String message) {
         return message.endsWith("EOF") ? message + " (the file is too short)" : message;
     }
 }

@@ -11,7 +11,7 @@ import java.util.random.RandomGenerator;
  * Everything that the commands of {@code plinth bolt} take from the outside.
  *
  * @param directory base of relative paths on the command line
- * @param temporary folder for the benchmark's file
+ * @param tempDirectory folder for the benchmark's file
  * @param out results
  * @param err errors and progress
  * @param clock for the benchmark and for waiting
@@ -20,12 +20,12 @@ import java.util.random.RandomGenerator;
 public record BoltContext(
         Disk disk,
         Path directory,
-        Path temporary,
+        Path tempDirectory,
         PrintStream out,
         PrintStream err,
         Clock clock,
         RandomGenerator random) {
-    private static final long NOTICE_NANOS = 500_000_000;
+    private static final long LOCK_NOTICE_DELAY_NANOS = 500_000_000;
 
     /**
      * How to wait for a file's lock: without a time limit, like bbolt, but with a notice to the
@@ -34,7 +34,7 @@ public record BoltContext(
     LockWait lockWait() {
         return LockWait.forever(clock)
                 .withNotice(
-                        NOTICE_NANOS,
+                        LOCK_NOTICE_DELAY_NANOS,
                         () ->
                                 err.println(
                                         "the file is locked by another process, perhaps a running"

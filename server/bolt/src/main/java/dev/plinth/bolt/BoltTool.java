@@ -3,7 +3,7 @@ package dev.plinth.bolt;
 import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.BufferedOutputStream;
@@ -47,7 +47,7 @@ public final class BoltTool {
                         err,
                         new SystemClock(),
                         RandomGenerator.getDefault());
-        System.exit(run(context, ProcessWords.of(words)));
+        System.exit(run(context, RawProcessInput.arguments(words)));
     }
 
     /** Runs the command that the words name, and returns its exit code. */
@@ -60,7 +60,7 @@ public final class BoltTool {
     private static Command commands(BoltContext context) {
         return new Command("bbolt", "A simple command line tool for inspecting bbolt databases")
                 .version("bbolt version dev")
-                .exactNames()
+                .requireFullNamesInTool()
                 .add(
                         new BoltBenchCommand(context).command(),
                         new BucketsCommand(context).command(),

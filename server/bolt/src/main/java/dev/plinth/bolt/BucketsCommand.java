@@ -17,7 +17,7 @@ final class BucketsCommand extends BoltCommand {
     @Override
     void execute() throws CommandFailure {
         warnOfDamage(_ -> true); // checks all pages
-        try (InspectedFile file = inspectWithFreePages()) {
+        try (InspectedFile file = openWithFreePages()) {
             for (byte[] name : file.topLevelBuckets()) {
                 out().writeBytes(name);
                 out().write('\n');

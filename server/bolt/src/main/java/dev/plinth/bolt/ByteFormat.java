@@ -23,17 +23,17 @@ final class ByteFormat {
     /**
      * Formats bytes for the output.
      *
-     * @param name name of the format; {@code auto} prints text if all characters are printable, and
-     *     otherwise hexadecimal digits
+     * @param formatName name of the format; {@code auto} prints text if all characters are
+     *     printable, and otherwise hexadecimal digits
      */
-    static byte[] format(byte[] bytes, String name) throws CommandFailure {
-        return switch (name) {
+    static byte[] format(byte[] bytes, String formatName) throws CommandFailure {
+        return switch (formatName) {
             case "auto" -> KeyText.printableOrHex(bytes).getBytes(StandardCharsets.UTF_8);
             case "ascii-encoded" -> GoText.quote(bytes).getBytes(StandardCharsets.UTF_8);
             case "hex" -> HexFormat.of().formatHex(bytes).getBytes(StandardCharsets.UTF_8);
             case "bytes" -> bytes;
             case "redacted" -> redacted(bytes).getBytes(StandardCharsets.UTF_8);
-            default -> throw new CommandFailure("formatBytes: unsupported format: " + name);
+            default -> throw new CommandFailure("formatBytes: unsupported format: " + formatName);
         };
     }
 
@@ -50,17 +50,17 @@ final class ByteFormat {
         }
     }
 
-    static void printLine(PrintStream out, byte[] bytes, String name) throws CommandFailure {
-        out.writeBytes(format(bytes, name));
+    static void printLine(PrintStream out, byte[] bytes, String formatName) throws CommandFailure {
+        out.writeBytes(format(bytes, formatName));
         out.write('\n');
     }
 
     /** Parses a key on the command line, which has the named format. */
-    static byte[] parse(String text, String name) throws CommandFailure {
-        return switch (name) {
+    static byte[] parse(String text, String formatName) throws CommandFailure {
+        return switch (formatName) {
             case "ascii-encoded" -> RawText.encode(text);
             case "hex" -> parseHex(text);
-            default -> throw new CommandFailure("parseBytes: unsupported format: " + name);
+            default -> throw new CommandFailure("parseBytes: unsupported format: " + formatName);
         };
     }
 

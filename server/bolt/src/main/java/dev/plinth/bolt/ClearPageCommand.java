@@ -16,18 +16,20 @@ final class ClearPageCommand extends SurgeryCommand {
                                 "clear-page <bbolt-file>",
                                 "Clears all elements from the given page, which can be a branch or"
                                         + " leaf page")
-                        .flags(Flag.unsigned("pageId", /* initial= */ 0, "page Id").required()));
+                        .flags(
+                                Flag.unsigned("pageId", /* defaultValue= */ 0, "page Id")
+                                        .required()));
     }
 
     @Override
     void execute() throws CommandFailure {
         requireOutput();
-        long page = clearablePage(flags().number("pageId"));
+        long page = requireClearablePage(flags().number("pageId"));
         copyToOutput(/* errorPrefix= */ "[clear-page]");
         runWithErrorPrefix(
                 "clear-page command failed: ",
                 () -> {
-                    if (surgeryOnTarget().clearPage(page)) {
+                    if (surgeryOnOutput().clearPage(page)) {
                         warnOfLostPages();
                     }
                 });
@@ -35,7 +37,7 @@ final class ClearPageCommand extends SurgeryCommand {
     }
 
     /** Returns the page id. Throws for the meta pages 0 and 1, which cannot be cleared. */
-    static long clearablePage(long page) throws CommandFailure {
+    static long requireClearablePage(long page) throws CommandFailure {
         if (page == 0 || page == 1) {
             throw new CommandFailure("the pageId must be at least 2, but got " + page);
         }

@@ -18,16 +18,17 @@ final class ClearPageElementsCommand extends SurgeryCommand {
                                 "Clears elements from the given page, which can be a branch or leaf"
                                         + " page")
                         .flags(
-                                Flag.unsigned("pageId", /* initial= */ 0, "page id").required(),
+                                Flag.unsigned("pageId", /* defaultValue= */ 0, "page id")
+                                        .required(),
                                 Flag.number(
                                                 "from-index",
-                                                /* initial= */ 0,
+                                                /* defaultValue= */ 0,
                                                 "start element index (included) to clear, starting"
                                                         + " from 0")
                                         .required(),
                                 Flag.number(
                                                 "to-index",
-                                                /* initial= */ 0,
+                                                /* defaultValue= */ 0,
                                                 "end element index (excluded) to clear, starting"
                                                         + " from 0, -1 means to the end of page")
                                         .required()));
@@ -36,14 +37,14 @@ final class ClearPageElementsCommand extends SurgeryCommand {
     @Override
     void execute() throws CommandFailure {
         requireOutput();
-        long page = ClearPageCommand.clearablePage(flags().number("pageId"));
-        int from = index(flags().number("from-index"));
-        int to = index(flags().number("to-index"));
+        long page = ClearPageCommand.requireClearablePage(flags().number("pageId"));
+        int from = clampToInt(flags().number("from-index"));
+        int to = clampToInt(flags().number("to-index"));
         copyToOutput(/* errorPrefix= */ "[clear-page-element]");
         runWithErrorPrefix(
                 "clear-page-element command failed: ",
                 () -> {
-                    if (surgeryOnTarget().clearElements(page, from, to)) {
+                    if (surgeryOnOutput().clearElements(page, from, to)) {
                         warnOfLostPages();
                     }
                 });
@@ -59,7 +60,7 @@ final class ClearPageElementsCommand extends SurgeryCommand {
      * Converts an index to an int. Clamping is safe: a page has at most 65535 elements, so a larger
      * index is out of range anyway.
      */
-    private static int index(long index) {
+    private static int clampToInt(long index) {
         return Math.clamp(index, Integer.MIN_VALUE, Integer.MAX_VALUE);
     }
 }

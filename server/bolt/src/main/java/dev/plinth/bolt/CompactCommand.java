@@ -35,10 +35,11 @@ final class CompactCommand extends BoltCommand {
                         .describe(DESCRIPTION)
                         .arguments(ArgumentCount.atLeast(1))
                         .flags(
-                                Flag.text("output", /* initial= */ "", /* usage= */ "")
+                                Flag.text("output", /* defaultValue= */ "", /* usage= */ "")
                                         .withShorthand("o")
                                         .required(),
-                                Flag.number("tx-max-size", /* initial= */ 65536, /* usage= */ ""),
+                                Flag.number(
+                                        "tx-max-size", /* defaultValue= */ 65536, /* usage= */ ""),
                                 Flag.bool("no-sync", /* usage= */ "")));
     }
 
@@ -49,7 +50,7 @@ final class CompactCommand extends BoltCommand {
         }
         Path from = source();
         Path to = path(flags().text("output"));
-        requireOtherFile(to); // Otherwise, this would wait for its own lock.
+        requireDifferentFromSource(to); // Otherwise, this would wait for its own lock.
         // ARRAY places pages as bbolt does, so the result is the file that bbolt's command writes.
         Options options =
                 Options.defaults()

@@ -17,9 +17,12 @@ final class CopyPageCommand extends SurgeryCommand {
                                 "copy-page <bbolt-file>",
                                 "Copy page from the source page Id to the destination page Id")
                         .flags(
-                                Flag.unsigned("from-page", /* initial= */ 0, "source page Id")
+                                Flag.unsigned("from-page", /* defaultValue= */ 0, "source page Id")
                                         .required(),
-                                Flag.unsigned("to-page", /* initial= */ 0, "destination page Id")
+                                Flag.unsigned(
+                                                "to-page",
+                                                /* defaultValue= */ 0,
+                                                "destination page Id")
                                         .required()));
     }
 
@@ -35,12 +38,12 @@ final class CopyPageCommand extends SurgeryCommand {
         }
         copyToOutput(/* errorPrefix= */ "[copy-page]");
         runWithErrorPrefix(
-                "copy-page command failed: ", () -> surgeryOnTarget().copyPage(from, to));
+                "copy-page command failed: ", () -> surgeryOnOutput().copyPage(from, to));
         boolean[] hasFreelist = new boolean[1];
         runWithErrorPrefix("", () -> hasFreelist[0] = new Surgery(disk(), source()).hasFreelist());
         if (hasFreelist[0]) {
             out().println("WARNING: the free list might have changed.");
-            adviseAbandon();
+            adviseAbandoningFreelist();
         }
         out().println(
                         "The page %s was successfully copied to page %s"

@@ -19,7 +19,7 @@ final class FreelistAbandonCommand extends SurgeryCommand {
         requireOutput();
         copyToOutput(/* errorPrefix= */ "[freelist abandon]");
         // "abandom" is bbolt's spelling.
-        runWithErrorPrefix("abandom-freelist command failed: ", surgeryOnTarget()::abandonFreelist);
+        runWithErrorPrefix("abandom-freelist command failed: ", surgeryOnOutput()::abandonFreelist);
         out().println("The freelist was abandoned in both meta pages.");
         out().println(
                         "It may cause some delay on next startup because bbolt needs to scan the"

@@ -31,7 +31,7 @@ final class FreelistRebuildCommand extends SurgeryCommand {
                     }
                 });
         copyToOutput(/* errorPrefix= */ "[freelist rebuild]");
-        runWithErrorPrefix("[freelist rebuild] open db file failed: ", this::reopen);
+        runWithErrorPrefix("[freelist rebuild] open db file failed: ", this::rebuildFreelistInCopy);
         out().println("The freelist was successfully rebuilt.");
     }
 
@@ -39,12 +39,12 @@ final class FreelistRebuildCommand extends SurgeryCommand {
      * Opens the copy for writing and closes it again. Opening finds the free pages by scanning the
      * tree, and commits their list.
      */
-    private void reopen() {
+    private void rebuildFreelistInCopy() {
         // ARRAY places pages as bbolt does, so the result is the file that bbolt's command writes.
         Options options =
                 Options.defaults()
                         .withFreelist(FreelistKind.ARRAY)
                         .withLockWait(context().lockWait());
-        Database.open(disk(), target(), options).close();
+        Database.open(disk(), outputPath(), options).close();
     }
 }

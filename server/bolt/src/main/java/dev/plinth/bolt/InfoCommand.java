@@ -18,7 +18,7 @@ final class InfoCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        try (InspectedFile file = inspect()) {
+        try (InspectedFile file = openForInspection()) {
             out().println("Page Size: " + file.pageSize());
         }
     }

@@ -22,7 +22,7 @@ final class InspectCommand extends BoltCommand {
     @Override
     void execute() throws CommandFailure {
         warnOfDamage(_ -> true); // checks all pages
-        try (InspectedFile file = inspect()) {
+        try (InspectedFile file = openForInspection()) {
             BucketStructure structure = file.structure();
             print(structure, "");
             out().println();

@@ -27,7 +27,7 @@ final class MapCommand extends BoltCommand {
             In a large file a cell stands for several neighbouring pages.\
             """;
 
-    private static final int MODE = 0666;
+    private static final int FILE_MODE = 0666;
 
     MapCommand(BoltContext context) {
         super(
@@ -40,7 +40,7 @@ final class MapCommand extends BoltCommand {
                         .flags(
                                 Flag.text(
                                                 "output",
-                                                /* initial= */ "",
+                                                /* defaultValue= */ "",
                                                 "path of the HTML file to write; an existing file"
                                                         + " is replaced")
                                         .withShorthand("o")
@@ -52,9 +52,9 @@ final class MapCommand extends BoltCommand {
         if (flags().text("output").isEmpty()) {
             throw new CommandFailure("output file required");
         }
-        requireOtherFile(path(flags().text("output")));
+        requireDifferentFromSource(path(flags().text("output")));
         String html;
-        try (InspectedFile file = inspectWithFreePages()) {
+        try (InspectedFile file = openWithFreePages()) {
             html = PageMapHtml.of(PageMap.of(file));
         }
         write(html.getBytes(StandardCharsets.UTF_8));
@@ -65,7 +65,7 @@ final class MapCommand extends BoltCommand {
                 DiskFile file =
                         disk().open(
                                         path(flags().text("output")),
-                                        MODE,
+                                        FILE_MODE,
                                         OpenFlag.WRITE,
                                         OpenFlag.CREATE,
                                         OpenFlag.TRUNCATE)) {

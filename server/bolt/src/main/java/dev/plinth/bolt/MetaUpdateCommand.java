@@ -31,7 +31,7 @@ final class MetaUpdateCommand extends SurgeryCommand {
                         .flags(
                                 Flag.texts(
                                         "fields",
-                                        /* initial= */ "",
+                                        /* defaultValue= */ "",
                                         "comma separated list of fields (supported fields:"
                                                 + " pageSize, root, freelist and pgid) to be"
                                                 + " updated, and each item is a colon-separated"
@@ -52,12 +52,12 @@ final class MetaUpdateCommand extends SurgeryCommand {
         if (page > 1) {
             throw new CommandFailure("invalid meta page id: " + page);
         }
-        MetaPage.Change change = change();
+        MetaPage.Change change = parseChange();
         copyToOutput(/* errorPrefix= */ "[meta update]");
         update((int) page, change);
     }
 
-    private MetaPage.Change change() throws CommandFailure {
+    private MetaPage.Change parseChange() throws CommandFailure {
         Map<String, Long> values = new HashMap<>();
         for (String list : flags().texts("fields")) {
             for (String field : list.split(",", -1)) {
@@ -69,7 +69,7 @@ final class MetaUpdateCommand extends SurgeryCommand {
                     throw new CommandFailure(
                             "field " + GoText.quote(parts[0]) + " isn't allowed to be updated");
                 }
-                values.put(parts[0], value(parts[0], parts[1]));
+                values.put(parts[0], parseValue(parts[0], parts[1]));
             }
         }
         Long pageSize = values.get(PAGE_SIZE);
@@ -79,7 +79,7 @@ final class MetaUpdateCommand extends SurgeryCommand {
                 lowBits, values.get(ROOT), values.get(FREELIST), values.get(HIGH_WATER_MARK));
     }
 
-    private static long value(String field, String text) throws CommandFailure {
+    private static long parseValue(String field, String text) throws CommandFailure {
         try {
             return GoNumbers.parseDecimalUint(text);
         } catch (CommandFailure e) {
@@ -90,17 +90,17 @@ final class MetaUpdateCommand extends SurgeryCommand {
     }
 
     private void update(int page, MetaPage.Change change) throws CommandFailure {
-        // The second meta page begins where the first one's page size says.
+        // The offset of the second meta page is the page size that the first one contains.
         int pageSize =
                 page == 0
                         ? 0
                         : readPageSize(
                                 /* page= */ 0,
-                                /* pageSize= */ 0,
+                                /* secondMetaOffset= */ 0,
                                 "read the first meta page failed: ");
         boolean isChanged;
         try {
-            isChanged = MetaPage.update(disk(), target(), page, pageSize, change);
+            isChanged = MetaPage.update(disk(), outputPath(), page, pageSize, change);
         } catch (Corrupted e) {
             throw new CommandFailure("read meta page " + page + " failed: " + e.reason());
         }
@@ -122,11 +122,12 @@ final class MetaUpdateCommand extends SurgeryCommand {
     /**
      * Returns the page size that a meta page contains.
      *
-     * @param pageSize where the second meta page begins; ignored for the first one
+     * @param secondMetaOffset where the second meta page begins; ignored for the first one
      */
-    private int readPageSize(int page, int pageSize, String errorPrefix) throws CommandFailure {
+    private int readPageSize(int page, int secondMetaOffset, String errorPrefix)
+            throws CommandFailure {
         try {
-            return MetaPage.read(disk(), target(), page, pageSize).fields().pageSize();
+            return MetaPage.read(disk(), outputPath(), page, secondMetaOffset).fields().pageSize();
         } catch (Corrupted e) {
             throw new CommandFailure(errorPrefix + e.reason());
         }

@@ -116,7 +116,7 @@ final class PageCommand extends BoltCommand {
                         "Printing page "
                                 + Long.toUnsignedString(page)
                                 + " failed: "
-                                + explained(reason)
+                                + explainEof(reason)
                                 + ". Continuing...");
     }
 }

@@ -42,6 +42,7 @@ final class PageItemCommand extends BoltCommand {
         }
         Path source = source();
         warnOfDamage(each -> each == page);
+        // A run is a page together with its overflow pages.
         try (RawPages pages = RawPages.open(disk(), source);
                 RawRun run = pages.read(page)) {
             requireItem(run, item);

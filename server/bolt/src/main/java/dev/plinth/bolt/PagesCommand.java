@@ -31,7 +31,7 @@ final class PagesCommand extends BoltCommand {
     @Override
     void execute() throws CommandFailure {
         warnOfDamage(_ -> true); // checks all pages
-        try (InspectedFile file = inspectWithFreePages()) {
+        try (InspectedFile file = openWithFreePages()) {
             out().println("ID       TYPE       ITEMS  OVRFLW");
             out().println("======== ========== ====== ======");
             file.forEachPage(this::print);

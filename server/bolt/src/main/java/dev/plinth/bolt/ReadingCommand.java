@@ -19,12 +19,12 @@ abstract class ReadingCommand extends BoltCommand {
     }
 
     @FunctionalInterface
-    interface Reading {
+    interface BucketReader {
         void read(Bucket bucket) throws CommandFailure;
     }
 
-    /** Reads the bucket to which these names lead, from the top-level one down. */
-    final void readBucket(List<String> names, Reading reading) throws CommandFailure {
+    /** Reads a nested bucket. {@code names} is its path, beginning with the top-level bucket. */
+    final void readBucket(List<String> names, BucketReader reader) throws CommandFailure {
         Options options = Options.defaults().withReadOnly(true).withLockWait(context().lockWait());
         try (Database database = Database.open(disk(), source(), options);
                 ReadTransaction transaction = database.beginRead()) {
@@ -35,7 +35,7 @@ abstract class ReadingCommand extends BoltCommand {
                     throw new CommandFailure("bucket not found");
                 }
             }
-            reading.read(bucket);
+            reader.read(bucket);
         }
     }
 }

@@ -21,7 +21,7 @@ final class RevertMetaPageCommand extends SurgeryCommand {
     void execute() throws CommandFailure {
         requireOutput();
         copyToOutput(/* errorPrefix= */ "[revert-meta-page]");
-        runWithErrorPrefix("revert-meta-page command failed: ", surgeryOnTarget()::revertMetaPage);
+        runWithErrorPrefix("revert-meta-page command failed: ", surgeryOnOutput()::revertMetaPage);
         out().println("The meta page is reverted.");
     }
 }

@@ -91,33 +91,39 @@ final class StatsCommand extends BoltCommand {
                 && Arrays.equals(name, 0, prefix.length, prefix, 0, prefix.length);
     }
 
-    private void print(int buckets, BucketStats s) {
+    private void print(int buckets, BucketStats stats) {
         out().println("Aggregate statistics for " + buckets + " buckets\n");
         out().println("Page count statistics");
-        line("Number of logical branch pages", s.branchPages());
-        line("Number of physical branch overflow pages", s.branchOverflowPages());
-        line("Number of logical leaf pages", s.leafPages());
-        line("Number of physical leaf overflow pages", s.leafOverflowPages());
+        printStat("Number of logical branch pages", stats.branchPages());
+        printStat("Number of physical branch overflow pages", stats.branchOverflowPages());
+        printStat("Number of logical leaf pages", stats.leafPages());
+        printStat("Number of physical leaf overflow pages", stats.leafOverflowPages());
         out().println("Tree statistics");
-        line("Number of keys/value pairs", s.keys());
-        line("Number of levels in B+tree", s.depth());
+        printStat("Number of keys/value pairs", stats.keys());
+        printStat("Number of levels in B+tree", stats.depth());
         out().println("Page size utilization");
-        line("Bytes allocated for physical branch pages", s.branchBytes());
-        line("Bytes actually used for branch data", s.branchUsedBytes(), s.branchBytes());
-        line("Bytes allocated for physical leaf pages", s.leafBytes());
-        line("Bytes actually used for leaf data", s.leafUsedBytes(), s.leafBytes());
+        printStat("Bytes allocated for physical branch pages", stats.branchBytes());
+        printStatWithPercent(
+                "Bytes actually used for branch data",
+                stats.branchUsedBytes(),
+                stats.branchBytes());
+        printStat("Bytes allocated for physical leaf pages", stats.leafBytes());
+        printStatWithPercent(
+                "Bytes actually used for leaf data", stats.leafUsedBytes(), stats.leafBytes());
         out().println("Bucket statistics");
-        line("Total number of buckets", s.buckets());
+        printStat("Total number of buckets", stats.buckets());
         // "on" is bbolt's spelling.
-        line("Total number on inlined buckets", s.inlineBuckets(), s.buckets());
-        line("Bytes used for inlined buckets", s.inlineUsedBytes(), s.leafUsedBytes());
+        printStatWithPercent(
+                "Total number on inlined buckets", stats.inlineBuckets(), stats.buckets());
+        printStatWithPercent(
+                "Bytes used for inlined buckets", stats.inlineUsedBytes(), stats.leafUsedBytes());
     }
 
-    private void line(String name, long value) {
+    private void printStat(String name, long value) {
         out().println("\t" + name + ": " + value);
     }
 
-    private void line(String name, long value, long whole) {
+    private void printStatWithPercent(String name, long value, long whole) {
         // bbolt computes percentages in single precision and truncates them.
         int percent = whole == 0 ? 0 : (int) ((float) value * 100f / (float) whole);
         out().println("\t" + name + ": " + value + " (" + percent + "%)");

@@ -20,7 +20,7 @@ import java.util.List;
 abstract class SurgeryCommand extends BoltCommand {
     // The odd help text is bbolt's.
     private static final Flag OUTPUT =
-            Flag.text("output", /* initial= */ "", "path to the filePath db file").required();
+            Flag.text("output", /* defaultValue= */ "", "path to the filePath db file").required();
 
     SurgeryCommand(BoltContext context, Command description) {
         super(context, description.arguments(ArgumentCount.exactly(1)).flags(OUTPUT));
@@ -39,12 +39,12 @@ abstract class SurgeryCommand extends BoltCommand {
         }
     }
 
-    final Path target() {
+    final Path outputPath() {
         return path(flags().text("output"));
     }
 
-    final Surgery surgeryOnTarget() {
-        return new Surgery(disk(), target());
+    final Surgery surgeryOnOutput() {
+        return new Surgery(disk(), outputPath());
     }
 
     /**
@@ -55,14 +55,14 @@ abstract class SurgeryCommand extends BoltCommand {
     final void copyToOutput(String errorPrefix) throws CommandFailure {
         Path source = source();
         try {
-            if (disk().exists(target())) {
+            if (disk().exists(outputPath())) {
                 throw new CommandFailure(
                         errorPrefix
                                 + " copy file failed: output file "
                                 + GoText.quote(flags().text("output"))
                                 + " already exists");
             }
-            FileCopy.make(disk(), source, target());
+            FileCopy.make(disk(), source, outputPath());
             // The copy has no checksums, so this is the last chance to report damaged pages.
             warnOfDamage(_ -> true);
         } catch (IOException | SurgeryException | DatabaseException e) {
@@ -83,7 +83,7 @@ abstract class SurgeryCommand extends BoltCommand {
         }
     }
 
-    final void adviseAbandon() {
+    final void adviseAbandoningFreelist() {
         out().println("Please consider executing `./bbolt surgery freelist abandon ...`");
     }
 
@@ -91,6 +91,6 @@ abstract class SurgeryCommand extends BoltCommand {
         out().println(
                         "WARNING: The clearing has abandoned some pages that are not yet referenced"
                                 + " from free list.");
-        adviseAbandon();
+        adviseAbandoningFreelist();
     }
 }

@@ -22,7 +22,7 @@ public final class Command {
     private final List<Flag> flags = new ArrayList<>();
 
     /** The flags that this command and all commands below it accept. */
-    private final List<Flag> passedOnFlags = new ArrayList<>();
+    private final List<Flag> inheritableFlags = new ArrayList<>();
 
     private final List<Command> subcommands = new ArrayList<>();
     private String longText = "";
@@ -32,7 +32,7 @@ public final class Command {
     private String version = "";
     private boolean isHidden;
     private boolean needsFullName;
-    private boolean hasExactNames;
+    private boolean toolNeedsFullNames;
     private boolean hasOwnFlagsOnly;
     private boolean isStrict;
     private @Nullable Action action;
@@ -100,8 +100,8 @@ public final class Command {
     }
 
     /** Adds flags that this command and all commands below it accept. */
-    public Command inheritedFlags(List<Flag> more) {
-        passedOnFlags.addAll(more);
+    public Command inheritableFlags(List<Flag> more) {
+        inheritableFlags.addAll(more);
         return this;
     }
 
@@ -137,8 +137,8 @@ public final class Command {
      * Requires the full names of all commands of the tool; call this on the root command.
      * Otherwise, a unique prefix is enough.
      */
-    public Command exactNames() {
-        hasExactNames = true;
+    public Command requireFullNamesInTool() {
+        toolNeedsFullNames = true;
         return this;
     }
 
@@ -207,7 +207,7 @@ public final class Command {
         // A root command with a footer omits the flags that it passes on, because the footer says
         // where they are listed.
         if (footer().isEmpty() || parent != null) {
-            listed.addAll(passedOnFlags);
+            listed.addAll(inheritableFlags);
         }
         return listed;
     }
@@ -226,22 +226,22 @@ public final class Command {
     }
 
     /** The subcommands that help texts list. */
-    List<Command> subcommands() {
+    List<Command> visibleSubcommands() {
         return subcommands.stream().filter(each -> !each.isHidden).toList();
     }
 
     /** The flags that this command declares, for itself or also for its subcommands. */
     List<Flag> ownFlags() {
         List<Flag> own = new ArrayList<>(flags);
-        own.addAll(passedOnFlags);
+        own.addAll(inheritableFlags);
         return own;
     }
 
     /** The flags that parent commands declare for this one. */
-    List<Flag> flagsFromAbove() {
+    List<Flag> flagsFromParents() {
         List<Flag> above = new ArrayList<>();
         for (Command each = flagParent(); each != null; each = each.flagParent()) {
-            above.addAll(each.passedOnFlags);
+            above.addAll(each.inheritableFlags);
         }
         return above;
     }
@@ -251,13 +251,13 @@ public final class Command {
      * subcommands, then those that it gets from each parent.
      */
     public List<Flag> sharedFlags() {
-        List<Flag> shared = new ArrayList<>(passedOnFlags);
-        shared.addAll(flagsFromAbove());
+        List<Flag> shared = new ArrayList<>(inheritableFlags);
+        shared.addAll(flagsFromParents());
         return shared;
     }
 
     /** Whether the command has a flag with this name, as its own or from a parent. */
-    public boolean takes(String flag) {
+    public boolean hasFlag(String flag) {
         return flag(flag) != null;
     }
 
@@ -268,7 +268,7 @@ public final class Command {
             }
         }
         for (Command each = this; each != null; each = each.flagParent()) {
-            for (Flag flag : each.passedOnFlags) {
+            for (Flag flag : each.inheritableFlags) {
                 if (flag.name().equals(name)) {
                     return flag;
                 }
@@ -278,9 +278,9 @@ public final class Command {
     }
 
     /** Returns the own or inherited flag with this one-letter name, or null. */
-    @Nullable Flag flagOfLetter(char letter) {
+    @Nullable Flag flagByShorthand(char letter) {
         for (Command each = this; each != null; each = each.flagParent()) {
-            for (Flag flag : each == this ? each.ownFlags() : each.passedOnFlags) {
+            for (Flag flag : each == this ? each.ownFlags() : each.inheritableFlags) {
                 if (flag.shorthand().indexOf(letter) == 0) {
                     return flag;
                 }
@@ -299,8 +299,8 @@ public final class Command {
         return isStrict || (parent != null && parent.isStrict());
     }
 
-    private boolean hasExactNames() {
-        return parent == null ? hasExactNames : parent.hasExactNames();
+    private boolean toolNeedsFullNames() {
+        return parent == null ? toolNeedsFullNames : parent.toolNeedsFullNames();
     }
 
     /**
@@ -309,7 +309,7 @@ public final class Command {
      */
     @Nullable Command subcommand(String word) {
         Command found = null;
-        boolean isPrefixEnough = !hasExactNames();
+        boolean isPrefixEnough = !toolNeedsFullNames();
         for (Command each : subcommands) {
             if (each.name().equals(word)) {
                 return each;
@@ -318,6 +318,7 @@ public final class Command {
                     && !each.isHidden
                     && !each.needsFullName
                     && each.name().startsWith(word)) {
+                // A second match makes the prefix ambiguous.
                 isPrefixEnough &= found == null;
                 found = each;
             }

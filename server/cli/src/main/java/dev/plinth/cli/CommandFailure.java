@@ -3,9 +3,9 @@ package dev.plinth.cli;
 import java.util.List;
 
 /**
- * Thrown if a command is used in a wrong way. Unlike after a {@link ToolFailure}, the usage is
- * printed: the error stream gets {@code Error:} with the message, the details, and the usage of the
- * command. The exit code is 1, or 2 for a {@linkplain Command#strict strict} command.
+ * A usage error of a command. The error stream gets {@code Error:} with the message, then the
+ * details, and then the command's usage, which a {@link ToolFailure} does not print. The exit code
+ * is 1, or 2 for a {@linkplain Command#strict strict} command.
  */
 public final class CommandFailure extends Exception {
     private static final long serialVersionUID = 1L;

@@ -10,7 +10,9 @@ import java.util.Set;
 
 /**
  * Finds and runs the command that the arguments name. Errors go to the error stream as one line
- * after {@code Error:}. If the arguments are wrong, the usage of the command follows.
+ * after {@code Error:}. If the arguments are wrong, the usage of the command follows. A {@linkplain
+ * Command#strict strict} command then exits with 2 instead of 1, and also treats a missing
+ * subcommand as wrong.
  */
 public final class CommandLine {
     /**
@@ -62,10 +64,10 @@ public final class CommandLine {
 
     private int dispatch(List<String> words) {
         List<String> rest = new ArrayList<>(words);
-        Command command = find(root, rest);
+        Command command = consumeCommand(root, rest);
         try {
             if (command == root && hasUnknownCommand(rest)) {
-                return reportUnknownCommand(firstWord(rest));
+                return reportUnknownCommand(firstPositional(rest));
             }
             ParsedFlags flags;
             try {
@@ -80,7 +82,7 @@ public final class CommandLine {
         } catch (CommandFailure e) {
             return reportWrongUsage(command, e);
         } catch (InvalidPathException e) {
-            return reportFailure(ToolFailure.error(FileErrors.notUtf8(e.getInput())));
+            return reportFailure(ToolFailure.error(FileErrors.explainNotUtf8(e.getInput())));
         } finally {
             console.flush();
         }
@@ -106,7 +108,7 @@ public final class CommandLine {
     private int reportFailure(ToolFailure failure) {
         console.flush();
         if (!failure.isSilent()) {
-            console.error("Error: " + Secrets.inText(failure.text()));
+            console.error("Error: " + Secrets.hideInText(failure.text()));
         }
         return failure.code();
     }
@@ -114,7 +116,7 @@ public final class CommandLine {
     /** Prints an error with the command's usage, and returns the exit code. */
     private int reportWrongUsage(Command command, CommandFailure failure) {
         console.flush();
-        String error = "Error: " + Secrets.inText(String.valueOf(failure.getMessage()));
+        String error = "Error: " + Secrets.hideInText(String.valueOf(failure.getMessage()));
         console.error(error);
         failure.details().forEach(console::error);
         console.error(HelpText.usage(command));
@@ -147,7 +149,7 @@ public final class CommandLine {
      * Returns the command below {@code from} that {@code words} name, or {@code from} if they name
      * none. Removes the names of the commands that it finds from {@code words}.
      */
-    public static Command find(Command from, List<String> words) {
+    public static Command consumeCommand(Command from, List<String> words) {
         int at = subcommandIndex(from, words, /* unknownFlagsHaveValues= */ true);
         if (at < 0) {
             at = subcommandIndex(from, words, /* unknownFlagsHaveValues= */ false);
@@ -157,12 +159,12 @@ public final class CommandLine {
         }
         Command sub = from.subcommand(words.remove(at));
         // Never null, because subcommandIndex has found this subcommand.
-        return sub == null ? from : find(sub, words);
+        return sub == null ? from : consumeCommand(sub, words);
     }
 
     private static int subcommandIndex(
             Command command, List<String> words, boolean unknownFlagsHaveValues) {
-        int at = firstWordIndex(command, words, unknownFlagsHaveValues);
+        int at = firstPositionalIndex(command, words, unknownFlagsHaveValues);
         return at >= 0 && command.subcommand(words.get(at)) != null ? at : -1;
     }
 
@@ -171,11 +173,11 @@ public final class CommandLine {
      * none.
      *
      * @param unknownFlagsHaveValues whether to assume that a value follows a flag that {@code
-     *     command} does not know. Such a flag may belong to a subcommand that is named later. True
-     *     finds {@code get} in {@code --limit 3 get}, and is all that etcdctl tries. False finds it
-     *     in {@code --prefix get}.
+     *     command} does not know. Such a flag may belong to a subcommand that is named later. With
+     *     true, this finds {@code get} in {@code --limit 3 get}; etcdctl only tries that. With
+     *     false, it finds {@code get} in {@code --prefix get}.
      */
-    private static int firstWordIndex(
+    private static int firstPositionalIndex(
             Command command, List<String> words, boolean unknownFlagsHaveValues) {
         for (int i = 0; i < words.size(); i++) {
             String word = words.get(i);
@@ -194,7 +196,9 @@ public final class CommandLine {
                 continue;
             }
             Flag flag =
-                    isLong ? command.flag(word.substring(2)) : command.flagOfLetter(word.charAt(1));
+                    isLong
+                            ? command.flag(word.substring(2))
+                            : command.flagByShorthand(word.charAt(1));
             if (flag == null ? unknownFlagsHaveValues : flag.type() != FlagType.BOOL) {
                 i++;
             }
@@ -203,15 +207,15 @@ public final class CommandLine {
     }
 
     /**
-     * Whether a word other than flags and their values is left after {@link #find} has found no
-     * command.
+     * Whether a word other than flags and their values is left after {@link #consumeCommand} has
+     * found no command.
      */
     private boolean hasUnknownCommand(List<String> words) {
-        return firstWordIndex(root, words, /* unknownFlagsHaveValues= */ true) >= 0;
+        return firstPositionalIndex(root, words, /* unknownFlagsHaveValues= */ true) >= 0;
     }
 
-    private String firstWord(List<String> words) {
-        return words.get(firstWordIndex(root, words, /* unknownFlagsHaveValues= */ true));
+    private String firstPositional(List<String> words) {
+        return words.get(firstPositionalIndex(root, words, /* unknownFlagsHaveValues= */ true));
     }
 
     private int reportUnknownCommand(String word) {
@@ -236,10 +240,11 @@ public final class CommandLine {
     private List<String> similarCommandNames(String word) {
         String typed = word.toLowerCase(Locale.ROOT);
         List<String> similar = new ArrayList<>();
-        for (Command each : root.subcommands()) {
+        for (Command each : root.visibleSubcommands()) {
             String name = each.name().toLowerCase(Locale.ROOT);
-            // A command that etcd's tool lacks is suggested only if it starts with the typed word
-            // of three or more letters. Short names such as du are similar to almost any word.
+            // needsFullName marks the commands that etcd's tool lacks. Their short names, such as
+            // "du", are similar to almost any word. So they are suggested only for a typed prefix
+            // of at least three letters.
             if (each.needsFullName()
                     ? typed.length() > 2 && name.startsWith(typed)
                     : name.startsWith(typed)

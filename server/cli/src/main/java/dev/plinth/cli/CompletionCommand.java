@@ -37,13 +37,14 @@ public final class CompletionCommand {
                         """
                                 .formatted(name))
                 .add(
-                        shell("bash", "source <(" + name + " completion bash)", this::bash),
-                        shell("fish", name + " completion fish | source", this::fish),
-                        shell(
+                        commandForShell(
+                                "bash", "source <(" + name + " completion bash)", this::bash),
+                        commandForShell("fish", name + " completion fish | source", this::fish),
+                        commandForShell(
                                 "powershell",
                                 name + " completion powershell | Out-String | Invoke-Expression",
                                 this::powershell),
-                        shell("zsh", "source <(" + name + " completion zsh)", this::zsh));
+                        commandForShell("zsh", "source <(" + name + " completion zsh)", this::zsh));
     }
 
     /** Generates the script for one shell. */
@@ -52,7 +53,7 @@ public final class CompletionCommand {
     }
 
     /** Returns the subcommand that prints the script for one shell. */
-    private Command shell(String shell, String loadCommand, Script script) {
+    private Command commandForShell(String shell, String loadCommand, Script script) {
         return new Command(shell, "Generate the autocompletion script for " + shell)
                 .describe(
                         "Generate the autocompletion script for the %s shell.\n\nTo load it in the current session:\n\n\t%s"
@@ -69,15 +70,15 @@ public final class CompletionCommand {
     /** Adds the places of a command and of all commands below it to {@code places}. */
     private static void collect(Command command, String path, List<Place> places) {
         List<Flag> flags = new ArrayList<>(command.ownFlags());
-        flags.addAll(command.flagsFromAbove());
+        flags.addAll(command.flagsFromParents());
         flags.add(Flag.bool("help", "help for " + command.name()).withShorthand("h"));
-        places.add(new Place(path, command.subcommands(), flags));
-        for (Command each : command.subcommands()) {
+        places.add(new Place(path, command.visibleSubcommands(), flags));
+        for (Command each : command.visibleSubcommands()) {
             collect(each, path + " " + each.name(), places);
         }
     }
 
-    private static String words(Place place) {
+    private static String completionWords(Place place) {
         StringJoiner words = new StringJoiner(" ");
         place.commands().forEach(command -> words.add(command.name()));
         place.flags().forEach(flag -> words.add("--" + flag.name()));
@@ -87,10 +88,10 @@ public final class CompletionCommand {
     // ---------------------------------------------------------------- bash and zsh
 
     /**
-     * Returns the middle of the script for bash or zsh. It ends the caller's loop over the typed
-     * words with a {@code case} statement that collects the names of commands in {@code $path}. It
-     * then opens a second {@code case} statement on {@code $path}, which the caller fills and
-     * closes.
+     * Returns the part that the scripts for bash and zsh share. The caller must have opened a loop
+     * over the typed words. This part collects the names of commands in {@code $path}, and closes
+     * that loop. It then opens a {@code case} statement on {@code $path}, which the caller fills
+     * and closes.
      */
     private String caseStatements(List<Place> places) {
         StringBuilder script = new StringBuilder("    case \"$path $word\" in\n");
@@ -116,7 +117,9 @@ public final class CompletionCommand {
                                 .formatted(root.name()));
         script.append(caseStatements(places));
         for (Place place : places) {
-            script.append("    \"%s\") words=\"%s\" ;;\n".formatted(place.path(), words(place)));
+            script.append(
+                    "    \"%s\") words=\"%s\" ;;\n"
+                            .formatted(place.path(), completionWords(place)));
         }
         return script.append(
                         """
@@ -246,7 +249,8 @@ public final class CompletionCommand {
                         """
                                 .formatted(root.name()));
         for (Place place : places()) {
-            script.append("    '%s' = '%s'\n".formatted(place.path().strip(), words(place)));
+            script.append(
+                    "    '%s' = '%s'\n".formatted(place.path().strip(), completionWords(place)));
         }
         return script.append(
                         """

@@ -36,22 +36,23 @@ public final class Console {
     private final InputStream in;
     private final OutputStream out;
     private final OutputStream err;
-    private final boolean isOfProcess;
+    private final boolean usesProcessStreams;
     private final boolean isErrorTerminal;
     private final boolean isInputTerminal;
 
-    private Console(InputStream in, OutputStream out, OutputStream err, boolean isOfProcess) {
+    private Console(
+            InputStream in, OutputStream out, OutputStream err, boolean usesProcessStreams) {
         this.in = in;
         this.out = new BufferedOutputStream(out, BUFFER_BYTES);
         this.err = err;
-        this.isOfProcess = isOfProcess;
-        this.isInputTerminal = isOfProcess && isTerminal(/* descriptor= */ 0);
-        this.isErrorTerminal = isOfProcess && isTerminal(/* descriptor= */ 2);
+        this.usesProcessStreams = usesProcessStreams;
+        this.isInputTerminal = usesProcessStreams && isTerminal(/* descriptor= */ 0);
+        this.isErrorTerminal = usesProcessStreams && isTerminal(/* descriptor= */ 2);
     }
 
     /** Creates a console whose streams are not terminals. */
     public static Console of(InputStream in, OutputStream out, OutputStream err) {
-        return new Console(in, out, err, /* isOfProcess= */ false);
+        return new Console(in, out, err, /* usesProcessStreams= */ false);
     }
 
     public static Console ofProcess() {
@@ -59,7 +60,7 @@ public final class Console {
                 new FileInputStream(FileDescriptor.in),
                 new FileOutputStream(FileDescriptor.out),
                 new FileOutputStream(FileDescriptor.err),
-                /* isOfProcess= */ true);
+                /* usesProcessStreams= */ true);
     }
 
     private static boolean isTerminal(int descriptor) {
@@ -75,8 +76,8 @@ public final class Console {
     /**
      * Whether these are the standard streams of this process, which child processes can inherit.
      */
-    public boolean isOfProcess() {
-        return isOfProcess;
+    public boolean usesProcessStreams() {
+        return usesProcessStreams;
     }
 
     public boolean isInputTerminal() {
@@ -84,7 +85,7 @@ public final class Console {
     }
 
     public boolean isOutputTerminal() {
-        return isOfProcess && isTerminal(/* descriptor= */ 1);
+        return usesProcessStreams && isTerminal(/* descriptor= */ 1);
     }
 
     public boolean isErrorTerminal() {

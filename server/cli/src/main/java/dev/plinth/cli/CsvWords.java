@@ -5,8 +5,8 @@ import java.util.List;
 
 /**
  * Splits the value of a list flag like Go's flag library pflag, which reads it as one record of
- * CSV. A quoted part may contain commas, and two quotes in it stand for one. Such lists come from
- * {@code docker --env-file}, for example, which does not remove the quotes around a value.
+ * CSV. A quoted part may contain commas, and two quotes in it stand for one. Quotes can come from
+ * {@code docker --env-file}, for example, which does not remove them from a value.
  */
 final class CsvWords {
     private static final char QUOTE = '"';
@@ -27,7 +27,7 @@ final class CsvWords {
     static List<String> parse(String text) {
         CsvWords list = new CsvWords(text);
         do {
-            list.words.add(list.isAt(QUOTE) ? list.quoted() : list.plain());
+            list.words.add(list.isAt(QUOTE) ? list.readQuoted() : list.readUnquoted());
         } while (list.skipComma());
         return list.words;
     }
@@ -47,18 +47,18 @@ final class CsvWords {
         return at == text.length() || isAt('\n');
     }
 
-    private String plain() {
+    private String readUnquoted() {
         int start = at;
         while (!isEnd() && !isAt(',')) {
             if (isAt(QUOTE)) {
-                throw misplaced(at, "bare \" in non-quoted-field");
+                throw parseError(at, "bare \" in non-quoted-field");
             }
             at++;
         }
         return text.substring(start, at);
     }
 
-    private String quoted() {
+    private String readQuoted() {
         StringBuilder word = new StringBuilder();
         at++;
         while (at < text.length()) {
@@ -71,13 +71,13 @@ final class CsvWords {
             } else if (isEnd() || isAt(',')) {
                 return word.toString();
             } else {
-                throw misplaced(at - 1, "extraneous or missing \" in quoted-field");
+                throw parseError(at - 1, "extraneous or missing \" in quoted-field");
             }
         }
-        throw misplaced(at, "extraneous or missing \" in quoted-field");
+        throw parseError(at, "extraneous or missing \" in quoted-field");
     }
 
-    private static IllegalArgumentException misplaced(int at, String what) {
+    private static IllegalArgumentException parseError(int at, String what) {
         return new IllegalArgumentException(
                 "parse error on line 1, column " + (at + 1) + ": " + what);
     }

@@ -49,7 +49,7 @@ public enum FlagType {
     }
 
     /** Checks a value. Returns Go's error message, or an empty text if the value is valid. */
-    String refusal(String value) {
+    String validationError(String value) {
         try {
             switch (this) {
                 case STRING, STRING_ARRAY -> {}

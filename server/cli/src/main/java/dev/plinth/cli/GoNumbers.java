@@ -10,7 +10,7 @@ public final class GoNumbers {
      * As a base, this means that the prefix of the number, such as {@code 0x}, chooses the base, as
      * in Go.
      */
-    private static final int BY_PREFIX = 0;
+    private static final int BASE_FROM_PREFIX = 0;
 
     private GoNumbers() {}
 
@@ -24,7 +24,7 @@ public final class GoNumbers {
      * may.
      */
     public static long parseInt(String text) throws CommandFailure {
-        return parseInt(text, BY_PREFIX);
+        return parseInt(text, BASE_FROM_PREFIX);
     }
 
     /** Parses a signed 64-bit number in a given base, without a prefix. */
@@ -34,7 +34,7 @@ public final class GoNumbers {
 
     /** Parses an unsigned 64-bit number that may have a prefix for its base. */
     public static long parseUint(String text) throws CommandFailure {
-        return parseUint(text, BY_PREFIX);
+        return parseUint(text, BASE_FROM_PREFIX);
     }
 
     /** Parses an unsigned 64-bit number in a given base, without a prefix. */
@@ -44,7 +44,7 @@ public final class GoNumbers {
 
     /** Parses an unsigned 32-bit number that may have a prefix for its base. */
     public static long parseUint32(String text) throws CommandFailure {
-        return parse("ParseUint", text, BY_PREFIX, Integer.SIZE);
+        return parse("ParseUint", text, BASE_FROM_PREFIX, Integer.SIZE);
     }
 
     /** Parses a 64-bit floating-point number. */
@@ -66,7 +66,8 @@ public final class GoNumbers {
     private static long parse(String function, String text, int base, int bitsWithoutSign)
             throws CommandFailure {
         boolean hasSign = text.startsWith("-") || text.startsWith("+");
-        BigInteger value = base == BY_PREFIX ? GoInteger.parse(text) : inBase(text, base);
+        BigInteger value =
+                base == BASE_FROM_PREFIX ? GoInteger.parse(text) : parseInBase(text, base);
         if (value == null || (hasSign && function.equals("ParseUint"))) {
             throw syntaxError(function, text);
         }
@@ -78,9 +79,9 @@ public final class GoNumbers {
         return value.longValue();
     }
 
-    private static @Nullable BigInteger inBase(String text, int base) {
+    private static @Nullable BigInteger parseInBase(String text, int base) {
         try {
-            // Java also accepts the digits of other scripts.
+            // Allow only ASCII, because BigInteger would also accept the digits of other scripts.
             return text.chars().allMatch(c -> c < 0x80) ? new BigInteger(text, base) : null;
         } catch (NumberFormatException _) {
             return null;

@@ -28,8 +28,8 @@ public final class HelpCommand {
 
     private void run(ParsedFlags flags) throws CommandFailure {
         List<String> words = new ArrayList<>(flags.arguments());
-        // Removes the names of the commands that it finds from words.
-        Command command = CommandLine.find(root, words);
+        // consumeCommand removes the command names from the list, and leaves any unknown words.
+        Command command = CommandLine.consumeCommand(root, words);
         boolean isUnknown = !words.isEmpty() && command == root;
         if (isUnknown && root.isStrict()) {
             throw new CommandFailure("unknown command " + GoText.quote(words.getFirst()));

@@ -23,7 +23,7 @@ public final class HelpText {
         if (command.action() != null) {
             text.append("  ").append(command.useLine()).append(" [flags]\n");
         }
-        if (!command.subcommands().isEmpty()) {
+        if (!command.visibleSubcommands().isEmpty()) {
             text.append("  ").append(command.path()).append(" [command]\n");
             appendCommands(text, command);
         }
@@ -32,11 +32,11 @@ public final class HelpText {
         own.add(Flag.bool("help", "help for " + command.name()).withShorthand("h"));
         text.append(flags(own));
         String footer = command.footer();
-        List<Flag> fromAbove = command.flagsFromAbove();
-        if (footer.isEmpty() && !fromAbove.isEmpty()) {
-            text.append("\nGlobal Flags:\n").append(flags(fromAbove));
+        List<Flag> parentFlags = command.flagsFromParents();
+        if (footer.isEmpty() && !parentFlags.isEmpty()) {
+            text.append("\nGlobal Flags:\n").append(flags(parentFlags));
         }
-        if (!command.subcommands().isEmpty()) {
+        if (!command.visibleSubcommands().isEmpty()) {
             text.append("\nUse \"")
                     .append(command.path())
                     .append(" [command] --help\" for more information about a command.\n");
@@ -50,7 +50,7 @@ public final class HelpText {
     private static void appendCommands(StringBuilder text, Command command) {
         Map<String, List<Command>> groups = new LinkedHashMap<>();
         int width = NAME_WIDTH_MIN;
-        for (Command each : command.subcommands()) {
+        for (Command each : command.visibleSubcommands()) {
             groups.computeIfAbsent(each.group(), _ -> new ArrayList<>()).add(each);
             width = Math.max(width, each.name().length());
         }
@@ -98,7 +98,7 @@ public final class HelpText {
      * if the default is empty, zero or false.
      */
     static String defaultSuffix(Flag flag) {
-        String value = flag.initial();
+        String value = flag.defaultValue();
         boolean isZeroValue =
                 value.isEmpty() || value.equals("0") || value.equals("false") || value.equals("0s");
         if (isZeroValue) {

@@ -3,7 +3,7 @@ package dev.plinth.cli;
 import dev.plinth.text.FileErrors;
 import java.io.IOException;
 
-/** The code of a command that may end with an I/O error. */
+/** A command's action that may end with an I/O error. */
 @FunctionalInterface
 public interface IoAction {
     void run(ParsedFlags flags)
@@ -14,16 +14,17 @@ public interface IoAction {
      * such as {@code plinth cluster: c/layout: permission denied}.
      *
      * @param program start of that line
-     * @param code exit code after an I/O error
+     * @param exitCode exit code after an I/O error
      */
-    static Command.Action reporting(String program, int code, Console console, IoAction action) {
+    static Command.Action withErrorReporting(
+            String program, int exitCode, Console console, IoAction action) {
         return flags -> {
             try {
                 action.run(flags);
             } catch (IOException e) {
                 console.flush();
                 console.error(program + ": " + FileErrors.text(e));
-                throw ToolFailure.silent(code);
+                throw ToolFailure.silent(exitCode);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw ToolFailure.error("interrupted");

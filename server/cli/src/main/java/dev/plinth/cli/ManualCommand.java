@@ -27,18 +27,18 @@ public final class ManualCommand {
                 .flags(
                         Flag.text(
                                 DIRECTORY,
-                                /* initial= */ "",
+                                /* defaultValue= */ "",
                                 "write the pages of the command and of all below it there"))
                 .does(flags -> {
                     List<String> words = new ArrayList<>(flags.arguments());
-                    // Removes the names of the commands that it finds from words.
-                    Command subject = CommandLine.find(root, words);
+                    // consumeCommand removes the leading command names from words.
+                    Command subject = CommandLine.consumeCommand(root, words);
                     if (!words.isEmpty()) {
                         String reason = "no command " + String.join(" ", words);
                         if (root.isStrict()) {
                             throw new CommandFailure(reason);
                         }
-                        throw ToolFailure.arguments(reason);
+                        throw ToolFailure.badArguments(reason);
                     }
                     if (flags.isGiven(DIRECTORY)) {
                         writePages(subject, Path.of(flags.text(DIRECTORY)));
@@ -57,7 +57,7 @@ public final class ManualCommand {
         } catch (IOException e) {
             throw ToolFailure.error("writing " + file + ": " + e);
         }
-        for (Command below : subject.subcommands()) {
+        for (Command below : subject.visibleSubcommands()) {
             writePages(below, directory);
         }
     }
@@ -81,9 +81,9 @@ public final class ManualCommand {
         for (String line : command.longText().split("\n", -1)) {
             page.append(line.isBlank() ? ".PP" : escaped(line)).append('\n');
         }
-        if (!command.subcommands().isEmpty()) {
+        if (!command.visibleSubcommands().isEmpty()) {
             page.append(".SH COMMANDS\n");
-            for (Command each : command.subcommands()) {
+            for (Command each : command.visibleSubcommands()) {
                 page.append(".TP\n.B ")
                         .append(escaped(each.name()))
                         .append('\n')
@@ -92,7 +92,7 @@ public final class ManualCommand {
             }
         }
         appendFlags(page, "OPTIONS", command.ownFlags());
-        appendFlags(page, "GLOBAL OPTIONS", command.flagsFromAbove());
+        appendFlags(page, "GLOBAL OPTIONS", command.flagsFromParents());
         return page.toString();
     }
 
@@ -104,7 +104,7 @@ public final class ManualCommand {
         List<Flag> sorted = new ArrayList<>(flags);
         sorted.sort(Comparator.comparing(Flag::name));
         for (Flag flag : sorted) {
-            page.append(".TP\n.B ").append(escaped(flag.title()));
+            page.append(".TP\n.B ").append(escaped(flag.displayName()));
             if (!flag.type().label().isEmpty()) {
                 page.append(" \\fI").append(flag.type().label()).append("\\fR");
             }

@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ParsedFlags {
     private final Command command;
-    private final Map<String, List<String>> given = new HashMap<>();
+    private final Map<String, List<String>> givenValues = new HashMap<>();
     private final Map<String, String> fallbacks = new HashMap<>();
     private final List<String> arguments = new ArrayList<>();
-    private int separator = -1;
+    private int argumentsBeforeSeparator = -1;
     private boolean isHelpAsked;
 
     private ParsedFlags(Command command) {
@@ -37,7 +37,7 @@ public final class ParsedFlags {
         while (at < words.size()) {
             String word = words.get(at++);
             if (word.equals("--")) {
-                parsed.separator = parsed.arguments.size();
+                parsed.argumentsBeforeSeparator = parsed.arguments.size();
                 parsed.arguments.addAll(words.subList(at, words.size()));
                 break;
             }
@@ -55,8 +55,8 @@ public final class ParsedFlags {
     /**
      * Parses {@code --name=value}, {@code --name value} or {@code --name}.
      *
-     * @param next index of the following argument
-     * @return index of the first argument that is not part of this flag
+     * @param next index of the following word
+     * @return index of the first word that is not part of this flag
      */
     private int parseLongFlag(String word, List<String> words, int next) throws ToolFailure {
         int equals = word.indexOf('=');
@@ -94,7 +94,7 @@ public final class ParsedFlags {
     private int parseShorthands(String word, List<String> words, int next) throws ToolFailure {
         for (int i = 1; i < word.length(); i++) {
             char letter = word.charAt(i);
-            Flag flag = command.flagOfLetter(letter);
+            Flag flag = command.flagByShorthand(letter);
             if (flag == null) {
                 if (letter == 'h') {
                     isHelpAsked = true;
@@ -124,23 +124,23 @@ public final class ParsedFlags {
     }
 
     private void set(Flag flag, String value) throws ToolFailure {
-        String refusal = flag.type().refusal(value);
+        String refusal = flag.type().validationError(value);
         if (!refusal.isEmpty()) {
-            throw ToolFailure.error(invalid(flag, value, refusal));
+            throw ToolFailure.error(invalidValueMessage(flag, value, refusal));
         }
-        given.computeIfAbsent(flag.name(), _ -> new ArrayList<>()).add(value);
+        givenValues.computeIfAbsent(flag.name(), _ -> new ArrayList<>()).add(value);
     }
 
-    private static String invalid(Flag flag, String value, String reason) {
+    private static String invalidValueMessage(Flag flag, String value, String reason) {
         return "invalid argument %s for \"%s\" flag: %s"
-                .formatted(GoText.quote(value), flag.title(), reason);
+                .formatted(GoText.quote(value), flag.displayName(), reason);
     }
 
     /**
      * Sets the value that a flag has if it is not on the command line. An invalid value is ignored.
      */
-    public void fallBack(Flag flag, String value) {
-        if (flag.type().refusal(value).isEmpty()) {
+    public void setFallback(Flag flag, String value) {
+        if (flag.type().validationError(value).isEmpty()) {
             fallbacks.put(flag.name(), value);
         }
     }
@@ -155,24 +155,24 @@ public final class ParsedFlags {
 
     /** Whether the flag is on the command line. */
     public boolean isGiven(String name) {
-        return given.containsKey(name);
+        return givenValues.containsKey(name);
     }
 
-    /** Whether the flag has a value from the command line or from {@link #fallBack}. */
+    /** Whether the flag has a value from the command line or from {@link #setFallback}. */
     public boolean isSet(String name) {
-        return last(name) != null;
+        return lastValue(name) != null;
     }
 
     /** Returns the flag's last value on the command line, or else its fallback, or else null. */
-    private @Nullable String last(String name) {
-        List<String> values = given.get(name);
+    private @Nullable String lastValue(String name) {
+        List<String> values = givenValues.get(name);
         return values == null ? fallbacks.get(name) : values.getLast();
     }
 
     /** The value of a flag, or its default. */
     public String text(String name) {
-        String value = last(name);
-        return value != null ? value : flag(name).initial();
+        String value = lastValue(name);
+        return value != null ? value : flag(name).defaultValue();
     }
 
     private Flag flag(String name) {
@@ -218,63 +218,64 @@ public final class ParsedFlags {
      * @throws CommandFailure if it is below {@code min} or above {@code max}
      */
     public int count(String name, int min, int max) throws CommandFailure {
-        return count(name, text(name), min, max);
+        return parseCount(name, text(name), min, max);
     }
 
     /** The values of a flag for a list of numbers, with the same limits as {@link #count}. */
     public List<Integer> counts(String name, int min, int max) throws CommandFailure {
         List<Integer> counts = new ArrayList<>();
         for (String word : texts(name)) {
-            counts.add(count(name, word, min, max));
+            counts.add(parseCount(name, word, min, max));
         }
         return counts;
     }
 
-    private int count(String name, String word, int min, int max) throws CommandFailure {
+    private int parseCount(String name, String word, int min, int max) throws CommandFailure {
         long value = GoNumbers.parseInt(word, /* base= */ 10);
         if (value < min || value > max) {
             String reason = "expected " + min + " to " + max;
-            throw new CommandFailure(invalid(flag(name), word, reason));
+            throw new CommandFailure(invalidValueMessage(flag(name), word, reason));
         }
         return (int) value;
     }
 
     /**
-     * Returns the choice whose word is the flag's value, in upper or lower case.
+     * Returns the choice that the flag's value names, ignoring case.
      *
      * @param all the choices
-     * @param word returns the word for a choice
-     * @throws CommandFailure if the value is the word of no choice. The message lists all words.
+     * @param nameOf returns the name of a choice
+     * @throws CommandFailure if no choice has that name. The message lists all names.
      */
-    public <T> T choice(String name, T[] all, Function<T, String> word) throws CommandFailure {
-        return choice(name, text(name), all, word);
+    public <T> T choice(String name, T[] all, Function<T, String> nameOf) throws CommandFailure {
+        return parseChoice(name, text(name), all, nameOf);
     }
 
     /**
      * Returns a choice for each word in a list flag, as {@link #choice} does for one word. An empty
      * list is refused.
      */
-    public <T> List<T> choices(String name, T[] all, Function<T, String> word)
+    public <T> List<T> choices(String name, T[] all, Function<T, String> nameOf)
             throws CommandFailure {
         List<String> words = texts(name);
         List<T> chosen = new ArrayList<>();
         // An empty list counts as one empty word, so that it gets the error for an unknown choice.
         for (String each : words.isEmpty() ? List.of("") : words) {
-            chosen.add(choice(name, each, all, word));
+            chosen.add(parseChoice(name, each, all, nameOf));
         }
         return chosen;
     }
 
-    private <T> T choice(String name, String typed, T[] all, Function<T, String> word)
+    private <T> T parseChoice(String name, String typed, T[] all, Function<T, String> nameOf)
             throws CommandFailure {
         StringJoiner words = new StringJoiner(", ");
         for (T each : all) {
-            if (word.apply(each).equalsIgnoreCase(typed)) {
+            if (nameOf.apply(each).equalsIgnoreCase(typed)) {
                 return each;
             }
-            words.add(word.apply(each));
+            words.add(nameOf.apply(each));
         }
-        throw new CommandFailure(invalid(flag(name), typed, "expected one of " + words));
+        throw new CommandFailure(
+                invalidValueMessage(flag(name), typed, "expected one of " + words));
     }
 
     /** The value of a flag for a duration, in nanoseconds. */
@@ -286,13 +287,13 @@ public final class ParsedFlags {
      * The value of each occurrence of a flag on the command line, not split at commas. The list is
      * empty if the flag is not given.
      */
-    public List<String> uses(String name) {
-        return given.getOrDefault(name, List.of());
+    public List<String> occurrences(String name) {
+        return givenValues.getOrDefault(name, List.of());
     }
 
     /** The values of a flag for a list, without surrounding spaces. */
     public List<String> texts(String name) {
-        List<String> values = given.get(name);
+        List<String> values = givenValues.get(name);
         List<String> parts = new ArrayList<>();
         for (String value : values == null ? List.of(text(name)) : values) {
             for (String part : CsvWords.parse(value)) {
@@ -315,19 +316,19 @@ public final class ParsedFlags {
      */
     public String onlyArgument(String complaint) throws ToolFailure {
         if (arguments.size() != 1) {
-            throw ToolFailure.arguments(complaint);
+            throw ToolFailure.badArguments(complaint);
         }
         return arguments.getFirst();
     }
 
     public void requireNoArguments(String complaint) throws ToolFailure {
         if (!arguments.isEmpty()) {
-            throw ToolFailure.arguments(complaint);
+            throw ToolFailure.badArguments(complaint);
         }
     }
 
     /** The number of arguments before {@code --}; -1 if the command line has no {@code --}. */
-    public int separator() {
-        return separator;
+    public int argumentsBeforeSeparator() {
+        return argumentsBeforeSeparator;
     }
 }

@@ -10,16 +10,16 @@ import org.jspecify.annotations.Nullable;
  * commands can share code by inheritance.
  */
 public abstract class ToolCommand {
-    private final Command description;
+    private final Command definition;
     private @Nullable ParsedFlags flags;
 
-    protected ToolCommand(Command description) {
-        this.description = description;
+    protected ToolCommand(Command definition) {
+        this.definition = definition;
     }
 
-    /** Makes {@link #run} the action of the description, and returns the description. */
+    /** Returns the command's definition, with {@link #run} as its action. */
     public final Command command() {
-        return description.does(given -> {
+        return definition.does(given -> {
             flags = given;
             run();
         });

@@ -7,7 +7,7 @@ package dev.plinth.cli;
 public final class ToolFailure extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** The exit code of all failures that have none of the codes below. */
+    /** The exit code of a general failure, for which none of the codes below applies. */
     public static final int ERROR = 1;
 
     /** A {@linkplain Command#strict strict} command was used in a wrong way. */
@@ -60,7 +60,7 @@ public final class ToolFailure extends Exception {
     }
 
     /** Creates a failure with the code {@link #BAD_ARGUMENTS}. */
-    public static ToolFailure arguments(String message) {
+    public static ToolFailure badArguments(String message) {
         return new ToolFailure(BAD_ARGUMENTS, message);
     }
 

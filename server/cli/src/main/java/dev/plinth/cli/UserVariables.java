@@ -5,9 +5,9 @@ import java.util.Map;
 
 /**
  * Restores the user's environment variables for programs that a command starts. The script that
- * launches Plinth changes some variables for the virtual machine, and saves the user's values: that
- * of {@code LC_ALL} in {@code PLINTH_USER_LC_ALL}, for example. An empty saved value means that the
- * variable was not set.
+ * launches Plinth changes some variables for the JVM, and saves the user's values. For example, it
+ * saves {@code LC_ALL} in {@code PLINTH_USER_LC_ALL}. An empty saved value means that the variable
+ * was not set.
  */
 public final class UserVariables {
     private static final List<String> CHANGED =

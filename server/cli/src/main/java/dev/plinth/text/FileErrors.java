@@ -31,7 +31,7 @@ public final class FileErrors {
      * Returns a line that says why Java cannot open a path, and how to remedy that: either the path
      * or the locale is not UTF-8.
      */
-    public static String notUtf8(String path) {
+    public static String explainNotUtf8(String path) {
         return "UTF-8".equals(System.getProperty("sun.jnu.encoding"))
                 ? "the path %s is not valid UTF-8, so Java cannot open it; rename it, or use a symbolic link to it"
                         .formatted(path)

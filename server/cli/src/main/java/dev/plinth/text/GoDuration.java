@@ -87,8 +87,9 @@ public final class GoDuration {
     }
 
     /**
-     * Removes the spaces around units, as in {@code 1 h 30 m}. Plinth's own durations may have
-     * them. Those of etcd's flags may not, so that etcd accepts every value that Plinth accepts.
+     * Removes the spaces around units, as in {@code 1 h 30 m}. Only Plinth's own durations may
+     * contain such spaces. The flags that etcd has too do not allow them, so that etcd accepts
+     * every value that Plinth accepts.
      */
     public static String withoutSpaces(String text) {
         for (int i = 0; i < text.length(); i++) {
@@ -145,9 +146,9 @@ public final class GoDuration {
         if (fraction != 0) {
             text.append('.');
         }
-        for (long digit = unit / 10; fraction != 0; digit /= 10) {
-            text.append(fraction / digit);
-            fraction %= digit;
+        for (long placeValue = unit / 10; fraction != 0; placeValue /= 10) {
+            text.append(fraction / placeValue);
+            fraction %= placeValue;
         }
         return text.toString();
     }

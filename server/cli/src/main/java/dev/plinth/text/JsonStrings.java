@@ -32,7 +32,7 @@ public final class JsonStrings {
             switch (c) {
                 case '\b' -> out.append("\\b");
                 case '\f' -> out.append("\\f");
-                case '<', '>', '&', 0x2028, 0x2029 -> appendCodeUnit(out, c);
+                case '<', '>', '&', 0x2028, 0x2029 -> appendUnicodeEscape(out, c);
                 default -> appendCharacter(out, c);
             }
         }
@@ -59,7 +59,7 @@ public final class JsonStrings {
             case '\t' -> out.append("\\t");
             default -> {
                 if (c < 0x20) {
-                    appendCodeUnit(out, c);
+                    appendUnicodeEscape(out, c);
                 } else {
                     out.append(c);
                 }
@@ -67,7 +67,7 @@ public final class JsonStrings {
         }
     }
 
-    private static void appendCodeUnit(StringBuilder out, char c) {
+    private static void appendUnicodeEscape(StringBuilder out, char c) {
         out.append("\\u");
         for (int shift = 12; shift >= 0; shift -= 4) {
             out.append(HEX[(c >> shift) & 15]);

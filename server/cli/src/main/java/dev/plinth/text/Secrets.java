@@ -34,7 +34,7 @@ public final class Secrets {
 
     /**
      * The login of a URL, in the text after {@code ://}. A password may contain any character, so
-     * the last at sign ends it.
+     * the login extends to the last "@".
      */
     private static final Pattern LOGIN = Pattern.compile("(?s)^[^/].*(?=@|%40)");
 
@@ -71,7 +71,7 @@ public final class Secrets {
     private Secrets() {}
 
     /** Returns a flag's value with its secrets hidden. The flag's name has no leading dashes. */
-    public static String inValue(String flag, String value) {
+    public static String hideInValue(String flag, String value) {
         if (SECRET_FLAG.matcher(flag).matches() && !value.isEmpty()) {
             return HIDDEN;
         }
@@ -83,20 +83,22 @@ public final class Secrets {
     }
 
     /** Returns the words of a command line with their secrets hidden. */
-    public static List<String> inArguments(List<String> words) {
+    public static List<String> hideInArguments(List<String> words) {
         List<String> shown = new ArrayList<>();
         String flag = "";
         boolean isValueNext = false;
         for (String word : words) {
             Matcher parts = FLAG.matcher(word);
             if (isValueNext && holdsSecret(flag)) {
-                shown.add(inValue(flag, word));
+                shown.add(hideInValue(flag, word));
                 isValueNext = false;
             } else if (parts.matches()) {
                 flag = parts.group(2);
                 isValueNext = parts.group(3) == null;
                 shown.add(
-                        isValueNext ? word : parts.group(1) + "=" + inValue(flag, parts.group(3)));
+                        isValueNext
+                                ? word
+                                : parts.group(1) + "=" + hideInValue(flag, parts.group(3)));
             } else {
                 // A stray word after a password is probably the rest of it, without quotes.
                 shown.add(holdsSecret(flag) ? HIDDEN : withoutLoginsAndKeys(word));
@@ -106,12 +108,12 @@ public final class Secrets {
     }
 
     /** Returns a message, which may quote flags and URLs, with its secrets hidden. */
-    public static String inText(String text) {
+    public static String hideInText(String text) {
         for (Matcher flag = FLAG_IN_TEXT.matcher(text); flag.find(); ) {
             if (holdsSecret(flag.group(1))) {
                 // The end of the value is unknown, so all the rest of the text counts as the value.
                 return withoutLoginsAndKeys(text.substring(0, flag.end()))
-                        + inValue(flag.group(1), text.substring(flag.end()));
+                        + hideInValue(flag.group(1), text.substring(flag.end()));
             }
         }
         return withoutLoginsAndKeys(text);

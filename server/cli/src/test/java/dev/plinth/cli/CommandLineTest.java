@@ -33,10 +33,10 @@ class CommandLineTest {
                                                         flags.isOn("all"),
                                                         flags.texts("list"),
                                                         flags.text("format"),
-                                                        flags.separator())));
+                                                        flags.argumentsBeforeSeparator())));
         Command root =
                 new Command("tool", "A tool")
-                        .inheritedFlags(
+                        .inheritableFlags(
                                 List.of(Flag.text("format", "plain", "how").withShorthand("w")))
                         .add(
                                 show,
@@ -63,7 +63,7 @@ class CommandLineTest {
                                                                 "shapes",
                                                                 Shape.values(),
                                                                 Shape::name),
-                                                        flags.uses("run")))),
+                                                        flags.occurrences("run")))),
                 new HelpCommand(root, console).command());
     }
 

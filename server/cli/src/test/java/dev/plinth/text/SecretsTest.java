@@ -34,7 +34,7 @@ class SecretsTest {
             })
     void commandLinesLoseTheirSecrets(String line) {
         List<String> words = List.of((line + " --name=m1").split(" "));
-        assertThat(Secrets.inArguments(words))
+        assertThat(Secrets.hideInArguments(words))
                 .hasSameSizeAs(words)
                 .noneMatch(word -> word.contains("sesame"))
                 .endsWith("--name=m1");
@@ -52,20 +52,20 @@ class SecretsTest {
             })
     void otherWordsStay(String line) {
         List<String> words = List.of(line.split(" "));
-        assertThat(Secrets.inArguments(words)).isEqualTo(words);
-        assertThat(Secrets.inText(line)).isEqualTo(line);
+        assertThat(Secrets.hideInArguments(words)).isEqualTo(words);
+        assertThat(Secrets.hideInText(line)).isEqualTo(line);
     }
 
     @Test
     void messagesKeepWhatIsNoSecret() {
         assertThat(
-                        Secrets.inText(
+                        Secrets.hideInText(
                                 "invalid value \"http://a:sesame@h:1\" for -x: http://a:sesame@h:1"))
                 .isEqualTo("invalid value \"http://(hidden)@h:1\" for -x: http://(hidden)@h:1");
-        assertThat(Secrets.inText("bad flag syntax: ---password=open sesame"))
+        assertThat(Secrets.hideInText("bad flag syntax: ---password=open sesame"))
                 .isEqualTo("bad flag syntax: ---password=(hidden)");
         assertThat(
-                        Secrets.inText(
+                        Secrets.hideInText(
                                 "open -----BEGIN EC PRIVATE KEY-----\nsesame\n-----END EC PRIVATE KEY-----: no file"))
                 .isEqualTo("open (hidden): no file");
     }

@@ -64,7 +64,8 @@ public final class AsyncKv {
     public CompletableFuture<RangeResult> range(Range range) {
         return ordering == null
                 ? sendRange(range)
-                : ordering.ordered(() -> sendRange(range), read -> read.header().revision());
+                : ordering.retryWhileStale(
+                        () -> sendRange(range), read -> read.header().revision());
     }
 
     private CompletableFuture<RangeResult> sendRange(Range range) {
@@ -76,8 +77,9 @@ public final class AsyncKv {
     }
 
     /**
-     * Whether to try a streamed read for this range. Servers do not stream reads with bounds on
-     * revisions, and a stream cannot be repeated on another member to keep reads in order.
+     * Whether to try a streamed read for this range. Servers do not stream reads that filter by
+     * revisions. A client with {@link #ordering} does not stream either, because it may have to
+     * repeat a read on another member.
      */
     boolean mayStream(Range range) {
         RangeRequest request = range.settings();
@@ -86,7 +88,10 @@ public final class AsyncKv {
                         || request.getMaxModRevision() != 0
                         || request.getMinCreateRevision() != 0
                         || request.getMaxCreateRevision() != 0;
-        return ordering == null && !isFiltered && !request.getCountOnly() && calls.streamsRanges();
+        return ordering == null
+                && !isFiltered
+                && !request.getCountOnly()
+                && calls.mayStreamRanges();
     }
 
     /** Starts a streamed read of a range, which arrives in key order and all at one revision. */
@@ -105,8 +110,7 @@ public final class AsyncKv {
                     parts.read(calls.timeLimit(options).toNanos(), TimeUnit.NANOSECONDS);
             return part == null ? null : RangeResult.of(part.getRangeResponse(), namespace);
         } catch (StatusException e) {
-            // understood() turns the status of a broken connection into UNAVAILABLE.
-            throw EtcdException.of(RpcClient.understood(e.getStatus()));
+            throw EtcdException.of(RpcClient.brokenConnectionAsUnavailable(e.getStatus()));
         } catch (TimeoutException _) {
             throw EtcdException.of(Reason.DEADLINE_EXCEEDED);
         } catch (InterruptedException e) {
@@ -117,7 +121,7 @@ public final class AsyncKv {
 
     /**
      * Handles the failure of a streamed read. If the server does not support such reads (etcd
-     * before 3.7), the client tries none again.
+     * before 3.7), the client stops using them.
      */
     void streamFailed(EtcdException why) {
         if (why.code() == Code.UNIMPLEMENTED) {
@@ -156,7 +160,7 @@ public final class AsyncKv {
     /** Runs several operations as one transaction. */
     public CompletableFuture<TxnResult> txn(Txn txn) {
         return ordering != null && txn.isReadOnly()
-                ? ordering.ordered(() -> sendTxn(txn), read -> read.header().revision())
+                ? ordering.retryWhileStale(() -> sendTxn(txn), read -> read.header().revision())
                 : sendTxn(txn);
     }
 
@@ -176,7 +180,7 @@ public final class AsyncKv {
                 options,
                 response -> {
                     if (ordering != null) {
-                        ordering.saw(response.getHeader().getRevision());
+                        ordering.recordRevision(response.getHeader().getRevision());
                     }
                     return response;
                 });
@@ -205,7 +209,7 @@ public final class AsyncKv {
      */
     private <R extends OpResult> R noteRevision(R result) {
         if (ordering != null) {
-            ordering.saw(result.header().revision());
+            ordering.recordRevision(result.header().revision());
         }
         return result;
     }

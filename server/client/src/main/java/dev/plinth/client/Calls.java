@@ -19,7 +19,7 @@ final class Calls {
     private final RpcClient rpc;
     private final Duration defaultDeadline;
     private final Executor executor;
-    private volatile boolean streamsRanges = true;
+    private volatile boolean mayStreamRanges = true;
 
     Calls(RpcClient rpc, Duration defaultDeadline, Executor executor) {
         this.rpc = rpc;
@@ -28,13 +28,13 @@ final class Calls {
     }
 
     /** Whether servers may support streamed reads, as far as the client knows. */
-    boolean streamsRanges() {
-        return streamsRanges;
+    boolean mayStreamRanges() {
+        return mayStreamRanges;
     }
 
     /** Remembers that a server does not support streamed reads. */
     void disableRangeStreams() {
-        streamsRanges = false;
+        mayStreamRanges = false;
     }
 
     /** The time limit for calls without a deadline of their own. */
@@ -79,7 +79,7 @@ final class Calls {
      * streaming calls, which {@link #call} cannot make.
      */
     Channel channelWithToken(CallOptions options, String token) {
-        return rpc.identified(headers(options), token);
+        return rpc.channelWithHeaders(headers(options), token);
     }
 
     static OutgoingHeaders headers(CallOptions options) {

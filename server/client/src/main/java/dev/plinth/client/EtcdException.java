@@ -174,7 +174,7 @@ public sealed class EtcdException extends RuntimeException {
      */
     static EtcdException ofWrite(Status status) {
         Reason reason = Reason.of(status.getDescription());
-        boolean mayBeDone =
+        boolean mayBeApplied =
                 switch (status.getCode()) {
                     case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, INTERNAL, DATA_LOSS -> true;
                     // The server also rejects some writes with this code, but then with a known
@@ -182,7 +182,7 @@ public sealed class EtcdException extends RuntimeException {
                     case UNKNOWN -> reason == Reason.OTHER;
                     default -> false;
                 };
-        return mayBeDone
+        return mayBeApplied
                 ? new OutcomeUnknown(
                         reason, status.getCode(), message(status), status.asRuntimeException())
                 : of(status);

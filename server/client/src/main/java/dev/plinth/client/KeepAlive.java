@@ -23,7 +23,7 @@ public final class KeepAlive implements AutoCloseable {
 
     /** Starts renewing. The first response must arrive within the time limit. */
     KeepAlive start(Duration firstResponseTimeout) {
-        renewer.join(lease, firstResponseTimeout.toNanos(), listener);
+        renewer.startRenewing(lease, firstResponseTimeout.toNanos(), listener);
         return this;
     }
 
@@ -61,7 +61,7 @@ public final class KeepAlive implements AutoCloseable {
     /** Stops renewing. Unless another keep-alive renews the lease, it expires. */
     @Override
     public void close() {
-        renewer.leave(lease, listener);
+        renewer.stopRenewing(lease, listener);
         lose(LossReason.CLOSED);
     }
 }

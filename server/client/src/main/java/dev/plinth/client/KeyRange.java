@@ -19,8 +19,8 @@ public sealed interface KeyRange {
         private static final Bytes SMALLEST = Bytes.copyOf(new byte[1]);
 
         /**
-         * Checks the order. It also rejects an end that is empty or a single zero byte, because the
-         * protocol takes those to mean one key and no end.
+         * Checks the order. It also rejects two ends that have a special meaning in the protocol:
+         * an empty end selects a single key, and a zero byte means that there is no end.
          */
         public Between {
             if (from.compareTo(toExclusive) >= 0 || SMALLEST.compareTo(toExclusive) >= 0) {

@@ -56,7 +56,7 @@ public final class Kv extends RawKv {
      * @param range sorted by key in ascending order, or unsorted
      */
     public Stream<KeyValue> stream(Range range) {
-        Paging pages = new Paging(async, range);
+        PagingIterator pages = new PagingIterator(async, range);
         return StreamSupport.stream(
                         Spliterators.spliteratorUnknownSize(
                                 pages,

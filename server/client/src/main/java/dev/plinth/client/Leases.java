@@ -10,11 +10,11 @@ import java.util.List;
  */
 public final class Leases {
     private final AsyncLeases async;
-    private final LeaseRenewer renewals;
+    private final LeaseRenewer renewer;
 
-    Leases(AsyncLeases async, LeaseRenewer renewals) {
+    Leases(AsyncLeases async, LeaseRenewer renewer) {
         this.async = async;
-        this.renewals = renewals;
+        this.renewer = renewer;
     }
 
     /** Returns the operations that are available without blocking. */
@@ -81,6 +81,6 @@ public final class Leases {
     }
 
     KeepAlive keepAlive(long lease, Duration firstResponseTimeout) {
-        return new KeepAlive(renewals, lease).start(firstResponseTimeout);
+        return new KeepAlive(renewer, lease).start(firstResponseTimeout);
     }
 }

@@ -15,7 +15,7 @@ public final class ListCursor implements AutoCloseable {
     private final KeyRange keys;
 
     /** The listing in progress; null while changes are being read. */
-    private volatile @Nullable Paging list;
+    private volatile @Nullable PagingIterator listing;
 
     private @Nullable WatchCursor watch;
     private boolean isClosed;
@@ -27,7 +27,8 @@ public final class ListCursor implements AutoCloseable {
     }
 
     /**
-     * Waits for the next signal.
+     * Waits for the next signal: a page of the listing, a batch of changes, or a progress
+     * notification.
      *
      * @throws EtcdException.Cancelled if the cursor or the client was closed, or the thread was
      *     interrupted
@@ -36,11 +37,11 @@ public final class ListCursor implements AutoCloseable {
     public ListSignal next() {
         while (true) {
             try {
-                WatchCursor open = watchIfOpen();
-                if (open == null) {
+                WatchCursor activeWatch = currentWatch();
+                if (activeWatch == null) {
                     return nextItems();
                 }
-                switch (open.next()) {
+                switch (activeWatch.next()) {
                     case WatchSignal.Created _ -> {}
                     case WatchSignal.Batch(Header header, List<WatchItem> items) -> {
                         return new ListSignal.Changes(header, items);
@@ -56,24 +57,24 @@ public final class ListCursor implements AutoCloseable {
     }
 
     private ListSignal nextItems() {
-        Paging open = list;
-        if (open == null) {
-            open = new Paging(kv.async(), Range.of(keys));
-            list = open;
+        PagingIterator paging = listing;
+        if (paging == null) {
+            paging = new PagingIterator(kv.async(), Range.of(keys));
+            listing = paging;
         }
         // The revision is 0 until a page has arrived, so a retry of the first page counts as first
         // too.
-        boolean isFirst = open.revision() == 0;
-        List<KeyValue> items = open.nextPage();
-        if (open.isLast()) {
-            list = null;
-            watchFrom(open.revision() + 1);
+        boolean isFirst = paging.revision() == 0;
+        List<KeyValue> items = paging.nextPage();
+        if (paging.hasReadLastPage()) {
+            listing = null;
+            watchFrom(paging.revision() + 1);
         }
-        return new ListSignal.Items(open.revision(), items, isFirst, open.isLast());
+        return new ListSignal.Items(paging.revision(), items, isFirst, paging.hasReadLastPage());
     }
 
     /** Returns the watch; null while the keys are being listed. Fails if the cursor was closed. */
-    private synchronized @Nullable WatchCursor watchIfOpen() {
+    private synchronized @Nullable WatchCursor currentWatch() {
         if (isClosed) {
             throw EtcdException.of(Reason.WATCH_CANCELED);
         }
@@ -87,10 +88,10 @@ public final class ListCursor implements AutoCloseable {
     }
 
     private void resetToListing() {
-        Paging unfinished = list;
+        PagingIterator unfinished = listing;
         if (unfinished != null) {
             unfinished.close();
-            list = null;
+            listing = null;
         }
         synchronized (this) {
             if (watch != null) {
@@ -104,7 +105,7 @@ public final class ListCursor implements AutoCloseable {
     @Override
     public synchronized void close() {
         isClosed = true;
-        Paging unfinished = list;
+        PagingIterator unfinished = listing;
         if (unfinished != null) {
             unfinished.close();
         }

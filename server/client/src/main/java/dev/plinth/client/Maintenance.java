@@ -115,7 +115,7 @@ public final class Maintenance {
 
     /** Returns the active alarms of all members. */
     public List<Alarm> alarms() {
-        return alarms(AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.GET));
+        return sendAlarmRequest(AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.GET));
     }
 
     /**
@@ -125,7 +125,7 @@ public final class Maintenance {
      * @throws IllegalArgumentException for {@link Alarm.Kind#OTHER}
      */
     public List<Alarm> disarm(Alarm alarm) {
-        return alarms(
+        return sendAlarmRequest(
                 AlarmRequest.newBuilder()
                         .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
                         .setMemberID(alarm.member())
@@ -137,7 +137,7 @@ public final class Maintenance {
                                 }));
     }
 
-    private List<Alarm> alarms(AlarmRequest.Builder request) {
+    private List<Alarm> sendAlarmRequest(AlarmRequest.Builder request) {
         return Await.result(
                 calls.call(
                         MaintenanceGrpc.getAlarmMethod(),
@@ -216,8 +216,7 @@ public final class Maintenance {
                 bytes += part.getBlob().size();
             }
         } catch (StatusRuntimeException e) {
-            // understood() turns the status of a broken connection into UNAVAILABLE.
-            throw EtcdException.of(RpcClient.understood(e.getStatus()));
+            throw EtcdException.of(RpcClient.brokenConnectionAsUnavailable(e.getStatus()));
         } finally {
             context.detach(before);
             context.close();

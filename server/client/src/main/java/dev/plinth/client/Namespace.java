@@ -18,7 +18,7 @@ record Namespace(Bytes prefix) {
     record Interval(ByteString key, ByteString end) {}
 
     /** Returns a namespace inside this one, whose prefix is followed by {@code inner}. */
-    Namespace with(Bytes inner) {
+    Namespace nested(Bytes inner) {
         return new Namespace(prefix.concat(inner));
     }
 
@@ -28,7 +28,7 @@ record Namespace(Bytes prefix) {
      * @throws EtcdException.Refused for an empty key. The server refuses an empty key, but would
      *     not notice one behind the prefix
      */
-    ByteString key(Bytes key) {
+    ByteString prefixedKey(Bytes key) {
         if (prefix.isEmpty()) {
             return key.content();
         }
@@ -41,7 +41,7 @@ record Namespace(Bytes prefix) {
     /** Encodes a range for the protocol, with the prefix added. */
     Interval interval(KeyRange range) {
         return switch (range) {
-            case KeyRange.Single(Bytes key) -> new Interval(key(key), ByteString.EMPTY);
+            case KeyRange.Single(Bytes key) -> new Interval(prefixedKey(key), ByteString.EMPTY);
             case KeyRange.Prefix(Bytes start) -> interval(start, start.prefixEnd());
             case KeyRange.Between(Bytes from, Bytes to) -> interval(from, to);
             case KeyRange.From(Bytes from) -> interval(from, /* to= */ null);
@@ -55,17 +55,17 @@ record Namespace(Bytes prefix) {
      */
     private Interval interval(Bytes from, @Nullable Bytes to) {
         if (to != null) {
-            return new Interval(start(from), prefix.content().concat(to.content()));
+            return new Interval(prefixedStart(from), prefix.content().concat(to.content()));
         }
         Bytes end = prefix.prefixEnd();
-        return new Interval(start(from), end == null ? KeyBytes.ZERO : end.content());
+        return new Interval(prefixedStart(from), end == null ? KeyBytes.ZERO : end.content());
     }
 
     /**
      * Adds the prefix to the start of a range. An empty result becomes a zero byte, the smallest
      * key, because servers reject an empty key.
      */
-    private ByteString start(Bytes from) {
+    private ByteString prefixedStart(Bytes from) {
         Bytes start = prefix.concat(from);
         return start.isEmpty() ? KeyBytes.ZERO : start.content();
     }

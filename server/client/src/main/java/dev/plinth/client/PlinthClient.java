@@ -1,7 +1,7 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.OrderingGuard;
+import dev.plinth.client.engine.RpcClientSettings;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.RouteResolver;
 import java.time.Duration;
@@ -51,14 +51,14 @@ public final class PlinthClient implements AutoCloseable {
         this.watches =
                 new Watches(
                         kv,
-                        shared.watches(options),
+                        shared.multiplexerFor(options),
                         shared.watchBufferBytes(),
                         namespace,
                         shared.calls().executor());
         this.leases =
                 new Leases(
                         new AsyncLeases(shared.calls(), options, namespace),
-                        shared.renewals(options));
+                        shared.renewerFor(options));
         this.cluster = new Cluster(shared.calls(), options);
         this.maintenance = new Maintenance(shared.calls(), options);
         this.auth = new Auth(shared.calls(), options);
@@ -114,10 +114,10 @@ public final class PlinthClient implements AutoCloseable {
     }
 
     /**
-     * Replaces the endpoints with the client URLs of the current cluster members. Learners and
-     * members that have not started yet are skipped, and so are URLs that this client cannot use:
-     * those with TLS if it connects without, or the reverse, and Unix sockets if it uses TCP, or
-     * the reverse. If no URL is left, the endpoints stay as they are.
+     * Replaces the endpoints with the client URLs of the current cluster members. It skips learners
+     * and members that have not started yet. It also skips URLs that would make this client change
+     * between TLS and plain text, or between TCP and Unix sockets. If no URL is left, the endpoints
+     * stay as they are.
      *
      * @throws EtcdException if no member responds
      */
@@ -140,7 +140,7 @@ public final class PlinthClient implements AutoCloseable {
      * nested.
      */
     public PlinthClient namespace(Bytes prefix) {
-        return new PlinthClient(shared, options, namespace.with(prefix), ordering);
+        return new PlinthClient(shared, options, namespace.nested(prefix), ordering);
     }
 
     /**
@@ -166,7 +166,7 @@ public final class PlinthClient implements AutoCloseable {
      * @throws IllegalArgumentException if the list is empty or an endpoint is invalid
      */
     public void endpoints(List<String> newEndpoints) {
-        shared.endpoints().replace(Builder.parsed(newEndpoints));
+        shared.endpoints().replace(Builder.parseEndpoints(newEndpoints));
     }
 
     /** Closes the client. Everything in progress fails with {@link EtcdException.Cancelled}. */
@@ -189,7 +189,7 @@ public final class PlinthClient implements AutoCloseable {
 
         private final List<Endpoint> endpoints;
         private @Nullable TlsConfig tls;
-        private EngineSettings.@Nullable User user;
+        private RpcClientSettings.@Nullable User user;
         private @Nullable Supplier<String> token;
         private Duration defaultDeadline = Duration.ofSeconds(30);
         private Duration keepAliveTime = Duration.ofSeconds(10);
@@ -205,10 +205,10 @@ public final class PlinthClient implements AutoCloseable {
         private boolean rejectsOldCluster;
 
         private Builder(List<String> endpoints) {
-            this.endpoints = parsed(endpoints);
+            this.endpoints = parseEndpoints(endpoints);
         }
 
-        private static List<Endpoint> parsed(List<String> texts) {
+        private static List<Endpoint> parseEndpoints(List<String> texts) {
             List<Endpoint> parsed = new ArrayList<>(texts.size());
             for (String text : texts) {
                 parsed.add(Endpoint.of(text));
@@ -219,7 +219,7 @@ public final class PlinthClient implements AutoCloseable {
             return parsed;
         }
 
-        private static Duration positive(Duration time) {
+        private static Duration requirePositive(Duration time) {
             if (!time.isPositive()) {
                 throw new IllegalArgumentException("must be positive: " + time);
             }
@@ -244,7 +244,7 @@ public final class PlinthClient implements AutoCloseable {
          */
         public Builder user(String name, char[] password) {
             user =
-                    new EngineSettings.User(
+                    new RpcClientSettings.User(
                             name, new String(Arrays.copyOf(password, password.length)));
             return this;
         }
@@ -261,7 +261,7 @@ public final class PlinthClient implements AutoCloseable {
 
         /** Sets the time limit for calls without a deadline of their own. Default: 30 s. */
         public Builder defaultDeadline(Duration time) {
-            defaultDeadline = positive(time);
+            defaultDeadline = requirePositive(time);
             return this;
         }
 
@@ -276,7 +276,7 @@ public final class PlinthClient implements AutoCloseable {
                 throw new IllegalArgumentException("negative: " + time);
             }
             keepAliveTime = time;
-            keepAliveTimeout = positive(timeout);
+            keepAliveTimeout = requirePositive(timeout);
             return this;
         }
 
@@ -345,7 +345,7 @@ public final class PlinthClient implements AutoCloseable {
          * as they are. Default: never.
          */
         public Builder autoSync(Duration every) {
-            autoSync = positive(every);
+            autoSync = requirePositive(every);
             return this;
         }
 
@@ -384,8 +384,8 @@ public final class PlinthClient implements AutoCloseable {
             Executor tasks =
                     Executors.newThreadPerTaskExecutor(
                             Thread.ofVirtual().name("plinth-client-", 0).factory());
-            EngineSettings settings =
-                    new EngineSettings(
+            RpcClientSettings settings =
+                    new RpcClientSettings(
                             endpoints,
                             routes,
                             tls == null ? null : tls.files(),
@@ -394,7 +394,7 @@ public final class PlinthClient implements AutoCloseable {
                             defaultDeadline,
                             keepAliveTime,
                             keepAliveTimeout,
-                            /* probesIdle= */ false,
+                            /* keepAliveWithoutCalls= */ false,
                             retry.toRules(),
                             sendBytesMax,
                             receiveBytesMax,
@@ -404,11 +404,12 @@ public final class PlinthClient implements AutoCloseable {
                             tasks);
             if (rejectsOldCluster) {
                 for (Endpoint endpoint : endpoints) {
-                    // The first endpoint of a client decides about TLS. So make this one decide as
-                    // the first of the whole list does.
-                    Endpoint alone = endpoint.encrypted(settings.encrypts());
-                    try (PlinthClient one = open(settings.with(List.of(alone)))) {
-                        requireSupported(one.maintenance().status().version());
+                    // A client's first endpoint decides whether it uses TLS. Set this endpoint's
+                    // scheme so that the temporary client decides like the real one.
+                    Endpoint alone = endpoint.withTls(settings.encrypts());
+                    try (PlinthClient temporaryClient =
+                            open(settings.withEndpoints(List.of(alone)))) {
+                        requireSupported(temporaryClient.maintenance().status().version());
                     }
                 }
             }
@@ -419,7 +420,7 @@ public final class PlinthClient implements AutoCloseable {
             return client;
         }
 
-        private PlinthClient open(EngineSettings settings) {
+        private PlinthClient open(RpcClientSettings settings) {
             return new PlinthClient(
                     SharedState.open(settings, watchBufferBytes),
                     CallOptions.DEFAULT,

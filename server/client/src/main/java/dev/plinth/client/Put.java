@@ -43,7 +43,7 @@ public final class Put implements Op {
     }
 
     PutRequest toRequest(Namespace namespace) {
-        return settings.toBuilder().setKey(namespace.key(key)).build();
+        return settings.toBuilder().setKey(namespace.prefixedKey(key)).build();
     }
 
     @Override

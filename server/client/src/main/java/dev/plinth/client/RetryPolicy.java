@@ -38,6 +38,7 @@ public record RetryPolicy(int attemptsMax, Duration pause, double jitter) {
     }
 
     RetryRules toRules() {
-        return new RetryRules(attemptsMax, pause.toNanos(), jitter, /* awaitsStart= */ true);
+        return new RetryRules(
+                attemptsMax, pause.toNanos(), jitter, /* retriesStartingMember= */ true);
     }
 }

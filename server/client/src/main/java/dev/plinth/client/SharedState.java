@@ -1,8 +1,8 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.LeaseRenewer;
 import dev.plinth.client.engine.RpcClient;
+import dev.plinth.client.engine.RpcClientSettings;
 import dev.plinth.client.engine.WatchMultiplexer;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.EndpointList;
@@ -21,14 +21,15 @@ import java.util.random.RandomGenerator;
 
 /**
  * The state that all views of a {@link PlinthClient} share: the connection, and the streams of
- * watches and of lease renewals. Thread-safe.
+ * watches and of lease renewals. A <em>view</em> is a client that was derived from another, for
+ * example with other call options or a namespace. Thread-safe.
  */
 final class SharedState implements AutoCloseable {
     private final RpcClient rpc;
     private final Calls calls;
     private final long watchBufferBytes;
-    private final Map<CallOptions, WatchMultiplexer> watches = new ConcurrentHashMap<>();
-    private final Map<CallOptions, LeaseRenewer> renewals = new ConcurrentHashMap<>();
+    private final Map<CallOptions, WatchMultiplexer> multiplexers = new ConcurrentHashMap<>();
+    private final Map<CallOptions, LeaseRenewer> renewers = new ConcurrentHashMap<>();
 
     private final CountDownLatch closed = new CountDownLatch(1);
 
@@ -42,7 +43,7 @@ final class SharedState implements AutoCloseable {
      * Creates the state with a new {@link RpcClient}. The settings' {@code loginTimeout} also
      * serves as the default deadline of calls.
      */
-    static SharedState open(EngineSettings settings, long watchBufferBytes) {
+    static SharedState open(RpcClientSettings settings, long watchBufferBytes) {
         try {
             RpcClient rpc =
                     RpcClient.open(
@@ -50,22 +51,22 @@ final class SharedState implements AutoCloseable {
                             SharedState::failure,
                             RandomGenerator.getDefault(),
                             /* loops= */ null);
-            Calls calls = new Calls(rpc, settings.loginTimeout(), settings.tasks());
+            Calls calls = new Calls(rpc, settings.loginTimeout(), settings.blockingExecutor());
             return new SharedState(rpc, calls, watchBufferBytes);
         } catch (IOException | GeneralSecurityException e) {
-            throw new IllegalArgumentException("cannot set up TLS: " + text(e), e);
+            throw new IllegalArgumentException("cannot set up TLS: " + describeTlsError(e), e);
         }
     }
 
-    private static EtcdException failure(Status status, boolean mayBeDone) {
-        return mayBeDone ? EtcdException.ofWrite(status) : EtcdException.of(status);
+    private static EtcdException failure(Status status, boolean mayBeApplied) {
+        return mayBeApplied ? EtcdException.ofWrite(status) : EtcdException.of(status);
     }
 
     /**
      * Says why a TLS file cannot be used. The message of the exception is not always enough: for a
      * missing file, it is only the path.
      */
-    private static String text(Exception refusal) {
+    private static String describeTlsError(Exception refusal) {
         return switch (refusal) {
             case NoSuchFileException missing -> missing.getFile() + " does not exist";
             case FileSystemException other -> other.toString();
@@ -82,7 +83,7 @@ final class SharedState implements AutoCloseable {
      * them.
      */
     void useReportedEndpoints(List<Endpoint> reported) {
-        rpc.follow(reported);
+        rpc.useReportedEndpoints(reported);
     }
 
     Calls calls() {
@@ -90,12 +91,12 @@ final class SharedState implements AutoCloseable {
     }
 
     /**
-     * Returns the multiplexer that all views with these options share for their watches. Deadlines
-     * may differ.
+     * Returns the multiplexer for the watches of a view. Views share one if their options are equal
+     * except for the deadline.
      */
-    WatchMultiplexer watches(CallOptions options) {
+    WatchMultiplexer multiplexerFor(CallOptions options) {
         WatchMultiplexer shared =
-                watches.computeIfAbsent(
+                multiplexers.computeIfAbsent(
                         options.forStreams(),
                         streamOptions ->
                                 new WatchMultiplexer(
@@ -126,12 +127,12 @@ final class SharedState implements AutoCloseable {
     }
 
     /**
-     * Returns the renewer that all views with these options share for their leases. Deadlines may
-     * differ.
+     * Returns the renewer for the leases of a view. Views share one if their options are equal
+     * except for the deadline.
      */
-    LeaseRenewer renewals(CallOptions options) {
+    LeaseRenewer renewerFor(CallOptions options) {
         LeaseRenewer shared =
-                renewals.computeIfAbsent(
+                renewers.computeIfAbsent(
                         options.forStreams(),
                         streamOptions ->
                                 new LeaseRenewer(
@@ -162,7 +163,7 @@ final class SharedState implements AutoCloseable {
                 .execute(() -> {
                     try {
                         while (!closed.await(every.toNanos(), TimeUnit.NANOSECONDS)) {
-                            attempt(task);
+                            runIgnoringFailure(task);
                         }
                     } catch (InterruptedException _) {
                         Thread.currentThread().interrupt();
@@ -170,7 +171,7 @@ final class SharedState implements AutoCloseable {
                 });
     }
 
-    private static void attempt(Runnable task) {
+    private static void runIgnoringFailure(Runnable task) {
         try {
             task.run();
         } catch (EtcdException | IllegalArgumentException _) {
@@ -181,8 +182,8 @@ final class SharedState implements AutoCloseable {
     @Override
     public void close() {
         closed.countDown();
-        watches.values().forEach(each -> each.close(EtcdException.of(Reason.CLIENT_CLOSED)));
-        renewals.values().forEach(LeaseRenewer::close);
+        multiplexers.values().forEach(each -> each.close(EtcdException.of(Reason.CLIENT_CLOSED)));
+        renewers.values().forEach(LeaseRenewer::close);
         rpc.close();
     }
 }

@@ -26,7 +26,7 @@ public final class WatchCursor implements AutoCloseable {
     }
 
     /**
-     * Waits for the next signal.
+     * Waits for the next signal: the watch's creation, a batch of changes, or a progress report.
      *
      * @throws EtcdException.Compacted if changes that were not delivered yet have been compacted:
      *     read the keys again and watch from the revision after that read
@@ -61,8 +61,7 @@ public final class WatchCursor implements AutoCloseable {
         try {
             WatchSignal signal = queue.take(nanosMax);
             // The multiplexer pauses (parks) a watch whose queue is full. Taking a signal may have
-            // made
-            // room.
+            // made room.
             if (watch.isParked()) {
                 multiplexer.resumeIfRoom(watch);
             }

@@ -9,8 +9,8 @@ public final class WatchHandle implements AutoCloseable {
     }
 
     /**
-     * Ends the watch. Signals that are already buffered are still delivered, and then {@code onEnd}
-     * is called.
+     * Ends the watch. The listener still gets the events and other notifications that are already
+     * buffered, and then {@code onEnd} is called.
      */
     @Override
     public void close() {

@@ -13,9 +13,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The signals of one watch that wait for its reader, up to a limit in bytes. {@link
- * WatchMultiplexer} fills the queue and holds its own lock meanwhile, so code that holds the
- * queue's lock must not call the multiplexer.
+ * Queues the signals of one watch for its reader, up to a limit in bytes. A signal reports the
+ * watch's creation, a batch of events, or progress. {@link WatchMultiplexer} fills the queue and
+ * holds its own lock meanwhile, so code that holds the queue's lock must not call the multiplexer.
  */
 final class WatchQueue implements WatchListener {
     /** The approximate memory for an event's objects, besides its keys and values. */
@@ -25,14 +25,14 @@ final class WatchQueue implements WatchListener {
     private static final long BATCH_BYTES = 200;
 
     /** A signal and its size in bytes. */
-    private record Waiting(WatchSignal signal, long bytes) {}
+    private record QueuedSignal(WatchSignal signal, long bytes) {}
 
     private final Namespace namespace;
     private final long bytesMax;
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition arrival = lock.newCondition();
-    private final Deque<Waiting> queue = new ArrayDeque<>();
+    private final Deque<QueuedSignal> queue = new ArrayDeque<>();
     private long queuedBytes;
 
     /**
@@ -86,7 +86,7 @@ final class WatchQueue implements WatchListener {
 
     @Override
     public void failed(Throwable failure) {
-        // All failures are EtcdExceptions, except those of a program that supplies the tokens.
+        // Only the application's supplier of auth tokens throws anything but an EtcdException.
         end(
                 failure instanceof EtcdException why
                         ? why
@@ -125,7 +125,7 @@ final class WatchQueue implements WatchListener {
                     && queue.getLast().signal() instanceof WatchSignal.Progress) {
                 queue.removeLast();
             }
-            queue.add(new Waiting(signal, bytes));
+            queue.add(new QueuedSignal(signal, bytes));
             queuedBytes += bytes;
             arrival.signalAll();
             return true;
@@ -159,7 +159,7 @@ final class WatchQueue implements WatchListener {
                     left = arrival.awaitNanos(left);
                 }
             }
-            Waiting first = queue.remove();
+            QueuedSignal first = queue.remove();
             queuedBytes -= first.bytes();
             return first.signal();
         } finally {

@@ -20,7 +20,7 @@ public final class WatchSpec {
 
     /** Watches a range of keys. */
     public static WatchSpec of(KeyRange keys) {
-        // The server may then split changes that are too large for one message.
+        // With fragments, the server may split changes that are too large for one message.
         return new WatchSpec(keys, WatchCreateRequest.newBuilder().setFragment(true).build());
     }
 
@@ -61,7 +61,7 @@ public final class WatchSpec {
         return new WatchSpec(keys, settings.toBuilder().addFilters(FilterType.NODELETE).build());
     }
 
-    /** Omits writes. */
+    /** Omits puts. */
     public WatchSpec deletesOnly() {
         return new WatchSpec(keys, settings.toBuilder().addFilters(FilterType.NOPUT).build());
     }

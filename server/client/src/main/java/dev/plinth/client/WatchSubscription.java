@@ -16,7 +16,7 @@ final class WatchSubscription implements Flow.Subscription {
     private boolean isCancelled;
 
     /** Whether the subscriber has requested zero or fewer signals, which is an error. */
-    private boolean isMisused;
+    private boolean hasInvalidDemand;
 
     WatchSubscription(WatchCursor cursor, Flow.Subscriber<? super WatchSignal> subscriber) {
         this.cursor = cursor;
@@ -34,6 +34,7 @@ final class WatchSubscription implements Flow.Subscription {
                 }
                 subscriber.onNext(signal);
             }
+            // Without a cancellation, only an invalid demand ends the loop.
             if (!isCancelled()) {
                 subscriber.onError(new IllegalArgumentException("the demand must be positive"));
             }
@@ -49,13 +50,13 @@ final class WatchSubscription implements Flow.Subscription {
     }
 
     /**
-     * Waits until the subscriber wants a signal.
+     * Waits until the subscriber wants a signal, and subtracts that signal from the demand.
      *
      * @return false if it has cancelled or made an invalid request instead
      */
     private synchronized boolean awaitDemand() {
         try {
-            while (demand == 0 && !isCancelled && !isMisused) {
+            while (demand == 0 && !isCancelled && !hasInvalidDemand) {
                 wait();
             }
         } catch (InterruptedException e) {
@@ -65,13 +66,13 @@ final class WatchSubscription implements Flow.Subscription {
         if (demand > 0 && demand != Long.MAX_VALUE) {
             demand--;
         }
-        return !isCancelled && !isMisused;
+        return !isCancelled && !hasInvalidDemand;
     }
 
     @Override
     public synchronized void request(long more) {
         if (more <= 0) {
-            isMisused = true;
+            hasInvalidDemand = true;
         } else {
             // A negative sum is an overflow.
             demand = demand + more < 0 ? Long.MAX_VALUE : demand + more;

@@ -183,8 +183,10 @@ class CallsTest {
                 Status.UNKNOWN
                         .withDescription("channel closed")
                         .withCause(new ClosedChannelException());
-        assertThat(RpcClient.understood(broken).getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-        assertThat(RpcClient.understood(Status.UNKNOWN).getCode()).isEqualTo(Status.Code.UNKNOWN);
+        assertThat(RpcClient.brokenConnectionAsUnavailable(broken).getCode())
+                .isEqualTo(Status.Code.UNAVAILABLE);
+        assertThat(RpcClient.brokenConnectionAsUnavailable(Status.UNKNOWN).getCode())
+                .isEqualTo(Status.Code.UNKNOWN);
     }
 
     @Test

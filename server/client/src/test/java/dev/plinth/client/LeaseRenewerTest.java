@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
-import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.LeaseListener;
 import dev.plinth.client.engine.LeaseRenewer;
 import dev.plinth.client.engine.OutgoingHeaders;
 import dev.plinth.client.engine.RetryRules;
 import dev.plinth.client.engine.RpcClient;
+import dev.plinth.client.engine.RpcClientSettings;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.RouteResolver;
 import io.grpc.Status;
@@ -195,18 +195,18 @@ class LeaseRenewerTest {
                 RpcClient rpc = connection(tasks)) {
             LeaseRenewer renewer = renewer(rpc, tasks, seconds);
             long patience = TimeUnit.SECONDS.toNanos(100);
-            renewer.join(LEASE, patience, listener);
+            renewer.startRenewing(LEASE, patience, listener);
             var stream = server.renewals.take();
             assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
             seconds.set(2);
             // Another lease wakes the renewer, which then repeats the request without a response.
-            renewer.join(LEASE + 1, patience, _ -> {});
+            renewer.startRenewing(LEASE + 1, patience, _ -> {});
             assertThat(stream.asked().take().getID() + stream.asked().take().getID())
                     .isEqualTo(2 * LEASE + 1);
             stream.responses().onNext(left(LEASE, 10));
             renewed.acquire();
             seconds.set(12);
-            renewer.join(LEASE + 2, patience, _ -> {});
+            renewer.startRenewing(LEASE + 2, patience, _ -> {});
             assertThat(lost.get(10, TimeUnit.SECONDS)).isEqualTo(Status.DEADLINE_EXCEEDED);
             renewer.close();
         }
@@ -219,11 +219,11 @@ class LeaseRenewerTest {
         try (ExecutorService tasks = Executors.newVirtualThreadPerTaskExecutor();
                 RpcClient rpc = connection(tasks)) {
             LeaseRenewer renewer = renewer(rpc, tasks, seconds);
-            renewer.join(LEASE, TimeUnit.SECONDS.toNanos(10), _ -> {});
+            renewer.startRenewing(LEASE, TimeUnit.SECONDS.toNanos(10), _ -> {});
             assertThat(server.renewals.take().asked().take().getID()).isEqualTo(LEASE);
             seconds.set(3);
             // Another lease wakes the renewer.
-            renewer.join(LEASE + 1, TimeUnit.SECONDS.toNanos(10), _ -> {});
+            renewer.startRenewing(LEASE + 1, TimeUnit.SECONDS.toNanos(10), _ -> {});
             var next = server.renewals.take();
             assertThat(next.asked().take().getID() + next.asked().take().getID())
                     .isEqualTo(2 * LEASE + 1);
@@ -241,8 +241,8 @@ class LeaseRenewerTest {
     }
 
     private RpcClient connection(Executor tasks) throws Exception {
-        EngineSettings settings =
-                new EngineSettings(
+        RpcClientSettings settings =
+                new RpcClientSettings(
                         List.of(Endpoint.of(server.endpoint())),
                         RouteResolver.DIRECT,
                         null,

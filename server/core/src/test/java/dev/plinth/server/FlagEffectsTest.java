@@ -48,7 +48,7 @@ class FlagEffectsTest {
         Set<String> unseen = new TreeSet<>();
         rows().stream().filter(row -> row[2].equals("-")).forEach(row -> unseen.add(row[0]));
         flags().stream()
-                .filter(flag -> flag.standing() instanceof GoFlag.Standing.Inert)
+                .filter(flag -> flag.status() instanceof GoFlag.Status.Inert)
                 .forEach(flag -> unseen.remove(flag.name()));
         assertThat(unseen).isEmpty();
     }
@@ -101,7 +101,7 @@ class FlagEffectsTest {
     void everyFlagIsRead() throws IOException {
         String sources = sourcesOfTheSettings();
         assertThat(flags())
-                .filteredOn(flag -> !(flag.standing() instanceof GoFlag.Standing.Inert))
+                .filteredOn(flag -> !(flag.status() instanceof GoFlag.Status.Inert))
                 .map(GoFlag::name)
                 .allMatch(name -> sources.contains('"' + name + '"'));
     }

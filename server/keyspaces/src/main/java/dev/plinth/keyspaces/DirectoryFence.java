@@ -31,10 +31,10 @@ final class DirectoryFence implements AutoCloseable {
     private final AtomicBoolean isUpdateQueued = new AtomicBoolean();
 
     /** Whether the mark file exists; null while that is unknown. */
-    private volatile @Nullable Boolean isSet;
+    private volatile @Nullable Boolean markExists;
 
     // Guarded by this.
-    private boolean hasWarned;
+    private boolean hasLastUpdateFailed;
     private boolean isClosed;
 
     DirectoryFence(MarkFile mark, BooleanSupplier isWanted, Executor background, Log log) {
@@ -48,23 +48,23 @@ final class DirectoryFence implements AutoCloseable {
      * Whether the file is known to be missing. At a start, that means that an older program may
      * have run here, or that the directory was restored.
      */
-    synchronized boolean isMissing() {
+    synchronized boolean isMarkMissing() {
         try {
             return !mark.isSet();
         } catch (IOException _) {
-            // The first call of follow() logs a warning about the file.
+            // The first call of reconcile() logs a warning about the file.
             return false;
         }
     }
 
     /**
-     * Runs {@link #follow} in the background if the file must change. Call this after each change
-     * of the catalog. It does not block.
+     * Runs {@link #reconcile} in the background if the file must change. Call this after each
+     * change of the catalog. It does not block.
      */
-    void followSoon() {
+    void reconcileInBackground() {
         if (!isFileAsWanted() && !isUpdateQueued.getAndSet(true)) {
             try {
-                background.execute(this::follow);
+                background.execute(this::reconcile);
             } catch (RejectedExecutionException _) {
                 // The member is stopping, and updates the file at its next start.
             }
@@ -72,31 +72,31 @@ final class DirectoryFence implements AutoCloseable {
     }
 
     private boolean isFileAsWanted() {
-        return Boolean.valueOf(isWanted.getAsBoolean()).equals(isSet);
+        return Boolean.valueOf(isWanted.getAsBoolean()).equals(markExists);
     }
 
     /**
      * Creates or deletes the mark file, as the policy demands. A failure is logged and does not
      * stop the member, whose peers still keep older programs out.
      */
-    synchronized void follow() {
+    synchronized void reconcile() {
         isUpdateQueued.set(false);
         try {
             while (!isClosed && !isFileAsWanted()) {
                 boolean wanted = isWanted.getAsBoolean();
-                isSet = null;
+                markExists = null;
                 if (!wanted) {
                     mark.clear();
-                } else if (hasWarned || !mark.isSet()) {
+                } else if (hasLastUpdateFailed || !mark.isSet()) {
                     // After a failure, the file is written again, because it may not be durable.
                     mark.set(TEXT);
                 }
-                isSet = wanted;
-                hasWarned = false;
+                markExists = wanted;
+                hasLastUpdateFailed = false;
             }
         } catch (IOException e) {
-            if (!hasWarned) {
-                hasWarned = true;
+            if (!hasLastUpdateFailed) {
+                hasLastUpdateFailed = true;
                 log.warn(
                         "cannot update the file that keeps older programs off the data directory",
                         "error",

@@ -32,15 +32,18 @@ record HttpCatalogPeers(PeerHttp http) implements CatalogPeers {
     }
 
     /** Answers another member's {@link #ask} with this member's report. */
-    static RequestBody serve(ControllerState view, PeerExchange exchange) {
-        return RequestBody.ignored(() -> {
+    static RequestBody serve(ControllerState controllerState, PeerExchange exchange) {
+        return RequestBody.discardThen(() -> {
             String id = exchange.headers().get(KEYSPACE_HEADER, "0");
             if (!exchange.method().equals("GET")) {
                 exchange.refuseMethod("GET");
             } else if (!id.matches("[0-9a-f]{1,16}")) {
                 exchange.refuse(400, KEYSPACE_HEADER + " must be a cluster ID");
             } else {
-                exchange.respond(200, PeerExchange.JSON, view.report(MemberIds.parse(id)).toJson());
+                exchange.respond(
+                        200,
+                        PeerExchange.JSON,
+                        controllerState.report(MemberIds.parse(id)).toJson());
             }
         });
     }

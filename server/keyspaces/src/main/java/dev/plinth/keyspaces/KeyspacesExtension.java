@@ -28,8 +28,9 @@ final class KeyspacesExtension implements MemberExtension {
     }
 
     /**
-     * Registers the keyspaces for the member's stop. The time of this call makes the replicas stop
-     * after the last call of a client, but while the main store still works.
+     * Registers the keyspaces to be closed when the member stops. Components stop in the reverse
+     * order of their registration. Registering at this point stops the replicas after the last call
+     * of a client, but while the main store still works.
      */
     @Override
     public void start(RunningMember member) {
@@ -37,8 +38,8 @@ final class KeyspacesExtension implements MemberExtension {
     }
 
     /**
-     * Starts the keyspaces if replaying the log has added the first one to the catalog. Otherwise
-     * that keyspace's clients would reach the main store.
+     * Starts the keyspaces if replaying the log has added the first keyspace to the catalog.
+     * Without this, that keyspace's clients would reach the main store.
      */
     @Override
     public void announced() {
@@ -46,7 +47,7 @@ final class KeyspacesExtension implements MemberExtension {
     }
 
     @Override
-    public long operations() {
-        return Objects.requireNonNull(keyspaces).operations();
+    public long operationCount() {
+        return Objects.requireNonNull(keyspaces).operationCount();
     }
 }

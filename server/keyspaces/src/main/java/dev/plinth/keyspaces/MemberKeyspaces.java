@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberListeners;
 import dev.plinth.keyspaces.controller.ControllerState;
 import dev.plinth.keyspaces.controller.MemberCatalog;
-import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
+import dev.plinth.keyspaces.links.sockets.KeyspacesPeerEndpoint;
 import dev.plinth.keyspaces.membership.MembershipEndpoint;
 import dev.plinth.keyspaces.replica.IncrementalDeleter;
 import dev.plinth.keyspaces.replica.IncrementalDeletionDisk;
@@ -33,17 +33,20 @@ final class MemberKeyspaces implements AutoCloseable {
     private final RunningMember member;
     private final ClientPorts clients;
     private final MemberCatalog catalog;
-    private final KeyspacePaths paths = new KeyspacePaths();
+    private final KeyspacesPeerEndpoint paths = new KeyspacesPeerEndpoint();
     private final MembershipEndpoint membership;
+
+    /** Maintains a mark file that keeps older releases from starting on this data directory. */
     private final DirectoryFence fence;
-    private final AtomicBoolean isStartDue = new AtomicBoolean();
+
+    private final AtomicBoolean isStartQueued = new AtomicBoolean();
 
     /**
      * The catalog and the replicas as the other parts see them; created at first use. Guarded by
      * {@code catalog} and not by {@code this}, because an event loop must not wait for a start or a
      * stop.
      */
-    private @Nullable ControllerState view;
+    private @Nullable ControllerState controllerState;
 
     private volatile @Nullable RunningKeyspaces running;
 
@@ -55,10 +58,10 @@ final class MemberKeyspaces implements AutoCloseable {
         this.clients = clients;
         this.catalog = catalog;
         this.membership = MembershipEndpoint.attach(member);
-        MemberContext context = member.opened().around();
+        MemberContext context = member.opened().context();
         this.fence =
                 new DirectoryFence(
-                        MarkFile.ofOlderPrograms(context.disk(), context.dir()),
+                        MarkFile.blockingOlderPrograms(context.disk(), context.dir()),
                         catalog::refusesOlderMembers,
                         member.services().threads().background(),
                         context.log());
@@ -72,14 +75,14 @@ final class MemberKeyspaces implements AutoCloseable {
         member.opened().parts().onClose("keyspaces", keyspaces);
         // Without the fence's mark file, an older release may have run here, and the other members
         // may still run it. So do not refuse them until the cluster has decided that again.
-        if (keyspaces.fence.isMissing()) {
-            catalog.store().suspendRefusal();
+        if (keyspaces.fence.isMarkMissing()) {
+            catalog.store().suspendRefusalOfOlderMembers();
         }
         member.transport().refuseOlderMembersWhile(catalog::refusesOlderMembers);
-        keyspaces.fence.follow(); // creates or deletes the mark file
+        keyspaces.fence.reconcile(); // creates or deletes the mark file
         keyspaces.registerHandlers();
-        if (catalog.needsController() || hasFiles(member.opened().around())) {
-            var _ = keyspaces.running(); // starts them
+        if (catalog.needsController() || hasFiles(member.opened().context())) {
+            var _ = keyspaces.ensureRunning(); // starts them
         } else {
             catalog.events().wakeWith(keyspaces::startSoonIfNeeded);
         }
@@ -87,9 +90,10 @@ final class MemberKeyspaces implements AutoCloseable {
     }
 
     private void registerHandlers() {
-        MemberContext context = member.opened().around();
+        MemberContext context = member.opened().context();
         member.serve(PeerRoute.KEYSPACES, paths);
-        member.serve(PeerRoute.CATALOG, exchange -> HttpCatalogPeers.serve(view(), exchange));
+        member.serve(
+                PeerRoute.CATALOG, exchange -> HttpCatalogPeers.serve(controllerState(), exchange));
         KeyspaceAdmin admin =
                 new KeyspaceAdmin(
                         context.config(),
@@ -97,19 +101,21 @@ final class MemberKeyspaces implements AutoCloseable {
                         member.services(),
                         this::adminParts);
         admin.attach(member::serve);
-        member.serveStream(KeyspaceCalls.SNAPSHOT, admin.snapshots());
+        member.serveStream(KeyspaceCalls.SNAPSHOT, admin.snapshotHandler());
         member.opened().parts().onClose("transfers of keyspaces", admin);
     }
 
     private KeyspaceAdmin.Parts adminParts() {
         return new KeyspaceAdmin.Parts(
-                new StartingControl(this),
-                view(),
+                new LazyKeyspaceControl(this),
+                controllerState(),
                 this::replicas,
-                new MemberListeners(member, clients, view(), this::frontend),
+                new MemberListeners(member, clients, controllerState(), this::frontend),
                 keyspaceCount -> {
                     RunningKeyspaces started = running;
-                    return started == null ? null : started.engines().obstacle(keyspaceCount);
+                    return started == null
+                            ? null
+                            : started.engines().whyTooLittleMemoryFor(keyspaceCount);
                 });
     }
 
@@ -127,19 +133,19 @@ final class MemberKeyspaces implements AutoCloseable {
         }
     }
 
-    private ControllerState view() {
+    private ControllerState controllerState() {
         synchronized (catalog) {
-            if (view == null) {
-                view = catalog.newView();
-                view.onChange(fence::followSoon);
+            if (controllerState == null) {
+                controllerState = catalog.newControllerState();
+                controllerState.onChange(fence::reconcileInBackground);
             }
-            return view;
+            return controllerState;
         }
     }
 
     /**
-     * Returns the replicas, and starts the keyspaces if necessary. Replicas that were started are
-     * also returned while the member stops, because a call may still ask for their files.
+     * Returns the replicas, and starts the keyspaces if necessary. If they were started earlier,
+     * this works even while the member stops, because a call may still ask for their files.
      */
     private synchronized Replicas replicas() {
         RunningKeyspaces started = running;
@@ -147,7 +153,7 @@ final class MemberKeyspaces implements AutoCloseable {
             throw new RejectedExecutionException("the member is stopping");
         }
         try {
-            return (started != null ? started : running()).replicas();
+            return (started != null ? started : ensureRunning()).replicas();
         } catch (StartException e) {
             throw new IllegalStateException(e.getMessage(), e);
         }
@@ -164,11 +170,11 @@ final class MemberKeyspaces implements AutoCloseable {
     }
 
     /** Returns the number of operations that the running replicas have served. */
-    long operations() {
+    long operationCount() {
         long total = 0;
         if (running != null) {
-            for (Replica replica : view().replicas()) {
-                total += replica.services().measurements().recorder().operations().count();
+            for (Replica replica : controllerState().replicas()) {
+                total += replica.services().measurements().recorder().operations().operationCount();
             }
         }
         return total;
@@ -179,7 +185,7 @@ final class MemberKeyspaces implements AutoCloseable {
      * of an entry.
      */
     private void startSoonIfNeeded() {
-        if (catalog.needsController() && !isStartDue.getAndSet(true)) {
+        if (catalog.needsController() && !isStartQueued.getAndSet(true)) {
             try {
                 member.services().threads().background().execute(this::startIfNeeded);
             } catch (RejectedExecutionException _) {
@@ -189,21 +195,21 @@ final class MemberKeyspaces implements AutoCloseable {
     }
 
     synchronized void startIfNeeded() {
-        isStartDue.set(false);
+        isStartQueued.set(false);
         try {
             if (!isClosed && catalog.needsController()) {
-                var _ = running();
+                var _ = ensureRunning();
             }
         } catch (StartException | RuntimeException | Error e) {
             // Without the routing of connections, the clients of keyspaces would reach the main
             // store.
-            member.opened().around().log().error("cannot start the keyspaces", e);
+            member.opened().context().log().error("cannot start the keyspaces", e);
             member.fail(e);
         }
     }
 
     /** Returns the running parts, and starts them at the first call. */
-    synchronized RunningKeyspaces running() throws StartException {
+    synchronized RunningKeyspaces ensureRunning() throws StartException {
         if (isClosed) {
             throw new StartException("the member is stopping");
         }
@@ -211,7 +217,12 @@ final class MemberKeyspaces implements AutoCloseable {
         if (started == null) {
             started =
                     RunningKeyspaces.start(
-                            member, clients, catalog.events(), view(), paths, membership);
+                            member,
+                            clients,
+                            catalog.events(),
+                            controllerState(),
+                            paths,
+                            membership);
             running = started;
         }
         return started;
@@ -226,7 +237,7 @@ final class MemberKeyspaces implements AutoCloseable {
         if (started != null) {
             started.parts().close();
         }
-        fence.follow();
+        fence.reconcile();
         fence.close();
     }
 }

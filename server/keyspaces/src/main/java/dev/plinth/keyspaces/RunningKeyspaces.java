@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.controller.ControllerEvents;
 import dev.plinth.keyspaces.controller.ControllerState;
 import dev.plinth.keyspaces.controller.PendingCreations;
 import dev.plinth.keyspaces.controller.ReplicaController;
-import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
+import dev.plinth.keyspaces.links.sockets.KeyspacesPeerEndpoint;
 import dev.plinth.keyspaces.links.sockets.SharedNetwork;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.membership.MembershipEndpoint;
@@ -28,8 +28,9 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Creates and connects everything that runs on a member with keyspaces: the links, the replicas,
- * the two controllers and the routing of clients.
+ * Creates and connects everything that runs on a member with keyspaces: the links that carry raft
+ * messages to other members, the replicas, the controllers for replicas and for group membership,
+ * and the routing of clients.
  *
  * @param parts stops all of these, in the right order
  */
@@ -45,34 +46,36 @@ record RunningKeyspaces(
      */
     private static final int FILE_TASKS_PER_CORE = 4;
 
-    /** How long a stop waits for a creation that is still reading its snapshot. */
+    /**
+     * How long the member's stop waits for a new keyspace that is still being read from a snapshot.
+     */
     private static final long STOP_SECONDS = 10;
 
     static RunningKeyspaces start(
             RunningMember member,
             ClientPorts clients,
             ControllerEvents events,
-            ControllerState view,
-            KeyspacePaths paths,
+            ControllerState state,
+            KeyspacesPeerEndpoint paths,
             MembershipEndpoint membership)
             throws StartException {
-        MemberContext context = member.opened().around();
+        MemberContext context = member.opened().context();
         RunningParts parts = new RunningParts(context.log());
         try {
             SharedNetwork network = SharedNetwork.start(member, paths);
             parts.onClose("links of keyspaces", network);
-            network.onRequest(view::peerWaits);
+            network.onStartRequest(state::notePeerDemand);
             KeyspaceEngines engines =
                     new KeyspaceEngines(member.opened(), member.services().memory().quotas());
             MemberReplicas replicas = MemberReplicas.of(member, network, engines);
             parts.onClose("threads of keyspaces", replicas);
             ReplicaController controller =
                     new ReplicaController(
-                            view,
+                            state,
                             events,
                             new ReplicaController.Host(
                                     replicas,
-                                    PendingCreations.in(
+                                    PendingCreations.storedIn(
                                             MarkFile.ofNewKeyspaces(context.disk(), context.dir())),
                                     new HttpCatalogPeers(member.http()),
                                     newFileWorkers(parts),
@@ -82,21 +85,23 @@ record RunningKeyspaces(
                                     context.clock(),
                                     new SecureRandom(),
                                     context.log()));
-            ClientFrontend frontend = ClientFrontend.open(member, clients, view);
+            ClientFrontend frontend = ClientFrontend.open(member, clients, state);
             parts.onClose("ports of keyspaces", frontend);
-            view.routeWith(frontend::settled);
+            state.setRoutingBarrier(frontend::requestReview);
             engines.reclaimWith(
-                    new MemberReclaimer(view, frontend, member.services().threads().timer()));
+                    new KeyspaceMemoryReclaimer(
+                            state, frontend, member.services().threads().timer()));
             // Completes if a controller's thread has failed, so that the stop does not wait for it.
-            CompletableFuture<Void> failed = new CompletableFuture<>();
-            events.wakeWith(startAgent(controller, member, parts, failed));
+            CompletableFuture<Void> agentFailed = new CompletableFuture<>();
+            events.wakeWith(startAgent(controller, member, parts, agentFailed));
 
             parts.onClose(
                     "replicas",
                     () ->
-                            CompletableFuture.anyOf(controller.stop().toCompletableFuture(), failed)
+                            CompletableFuture.anyOf(
+                                            controller.stop().toCompletableFuture(), agentFailed)
                                     .join());
-            membership.start(view, agent -> startAgent(agent, member, parts, failed));
+            membership.start(state, agent -> startAgent(agent, member, parts, agentFailed));
             parts.onClose("leadership of keyspaces", membership::handOver);
             return new RunningKeyspaces(controller.control(), replicas, engines, frontend, parts);
         } catch (StartException | RuntimeException | Error e) {
@@ -138,7 +143,7 @@ record RunningKeyspaces(
                         /* spins= */ 0,
                         (name, cause) -> {
                             member.opened()
-                                    .around()
+                                    .context()
                                     .log()
                                     .error("a loop has failed", cause, "loop", name);
                             failed.complete(null);

@@ -52,18 +52,18 @@ record ClientIdentity(String token, boolean requiresLeader) {
     }
 
     /**
-     * Creates a call to the cluster in the name of this caller. Several clients may share the new
-     * call, so it gets a context of its own, and is not cancelled with the client's call that is
-     * being handled.
+     * Creates a call to the cluster with this identity. Several clients may share the new call, so
+     * it must not be cancelled together with the current client's call. It therefore gets a context
+     * of its own.
      */
     <Q, A> ClientCall<Q, A> newCall(
             Channel cluster, MethodDescriptor<Q, A> method, CallOptions options) {
-        Context own = Context.ROOT.withValue(KEY, this);
-        Context previous = own.attach();
+        Context independent = Context.ROOT.withValue(KEY, this);
+        Context previous = independent.attach();
         try {
             return cluster.newCall(method, options);
         } finally {
-            own.detach(previous);
+            independent.detach(previous);
         }
     }
 

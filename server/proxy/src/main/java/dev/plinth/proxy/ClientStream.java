@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClientStream {
     /** With this many unanswered requests, the proxy stops reading further ones. */
-    private static final int PENDING_MAX = 256;
+    private static final int PENDING_CREATIONS_MAX = 256;
 
     private final ClientIdentity caller;
     private final ServerCallStreamObserver<WatchResponse> client;
@@ -31,12 +31,9 @@ final class ClientStream {
      * The watches that have not reported their progress since the client's progress request. The
      * response waits for them.
      */
-    private final Set<ClientWatch> unconfirmed = new HashSet<>();
+    private final Set<ClientWatch> awaitingProgress = new HashSet<>();
 
-    /**
-     * Of the headers that watches have reported since that request, the one with the lowest
-     * revision.
-     */
+    /** The header with the lowest revision that a watch has reported since the progress request. */
     private @Nullable ResponseHeader lowestProgress;
 
     private long nextId;
@@ -44,7 +41,10 @@ final class ClientStream {
     /** Number of watches that the client has requested and the cluster has not created yet. */
     private int pendingCreations;
 
-    /** Whether the next request has been asked for and has not been handled. */
+    /**
+     * True from the time when gRPC is asked for the client's next request until that request has
+     * been handled.
+     */
     private boolean isReading = true;
 
     private boolean isEnded;
@@ -108,17 +108,21 @@ final class ClientStream {
      * of its watches wait for their creation.
      */
     void readNextRequest() {
-        if (!isReading && !isEnded && client.isReady() && pendingCreations < PENDING_MAX) {
+        if (!isReading
+                && !isEnded
+                && client.isReady()
+                && pendingCreations < PENDING_CREATIONS_MAX) {
             isReading = true;
             client.request(1);
         }
     }
 
     /**
-     * Reads the next message from {@code upstream}, a stream from the cluster that serves only this
-     * slow client, as soon as the client accepts more.
+     * Reads the next message from {@code upstream} as soon as the client accepts more.
+     *
+     * @param upstream a stream from the cluster that serves only this slow client
      */
-    void readNext(WatchUpstream upstream) {
+    void readUpstreamWhenReady(WatchUpstream upstream) {
         if (client.isReady()) {
             upstream.readNext();
         } else {
@@ -139,22 +143,22 @@ final class ClientStream {
      * Begins to handle a progress request, with which the client asks up to which revision it has
      * received all events.
      */
-    void requestProgress() {
+    void beginProgressRequest() {
         lowestProgress = null;
-        unconfirmed.clear();
-        unconfirmed.addAll(watches.values());
+        awaitingProgress.clear();
+        awaitingProgress.addAll(watches.values());
     }
 
     boolean awaitsProgressOf(ClientWatch watch) {
-        return unconfirmed.contains(watch);
+        return awaitingProgress.contains(watch);
     }
 
     /**
      * Notes that a watch has received all events up to the header's revision. Once that is known
      * for all watches, the client gets the lowest of these revisions.
      */
-    void progressed(ClientWatch watch, ResponseHeader header) {
-        if (!unconfirmed.remove(watch)) {
+    void onWatchProgress(ClientWatch watch, ResponseHeader header) {
+        if (!awaitingProgress.remove(watch)) {
             return;
         }
         if (lowestProgress == null || header.getRevision() < lowestProgress.getRevision()) {
@@ -164,7 +168,7 @@ final class ClientStream {
     }
 
     private void respondToProgressRequest() {
-        if (unconfirmed.isEmpty() && lowestProgress != null) {
+        if (awaitingProgress.isEmpty() && lowestProgress != null) {
             // The watch id -1 means that the response is for all watches of the stream.
             send(WatchResponse.newBuilder().setHeader(lowestProgress).setWatchId(-1).build());
         }
@@ -172,7 +176,7 @@ final class ClientStream {
 
     void remove(ClientWatch watch) {
         watches.remove(watch.id());
-        if (unconfirmed.remove(watch)) {
+        if (awaitingProgress.remove(watch)) {
             respondToProgressRequest();
         }
     }

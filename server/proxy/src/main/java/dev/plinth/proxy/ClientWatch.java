@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 final class ClientWatch {
     private final ClientStream stream;
     private final long id;
-    private final WatchCreateRequest interest;
+    private final WatchCreateRequest sharingKey;
     private final boolean wantsProgress;
     private long nextRevision;
     private boolean isAnnounced;
@@ -24,7 +24,7 @@ final class ClientWatch {
     ClientWatch(ClientStream stream, long id, WatchCreateRequest request) {
         this.stream = stream;
         this.id = id;
-        this.interest = SharedWatch.interestOf(request);
+        this.sharingKey = SharedWatch.sharingKeyOf(request);
         this.wantsProgress = request.getProgressNotify();
         this.nextRevision = request.getStartRevision();
     }
@@ -38,19 +38,19 @@ final class ClientWatch {
     }
 
     /**
-     * Returns the part of the request that must be equal for two watches to share a watch of the
-     * cluster.
+     * Returns the part of the request that must be equal for two client watches to use the same
+     * {@link SharedWatch}.
      */
-    WatchCreateRequest interest() {
-        return interest;
+    WatchCreateRequest sharingKey() {
+        return sharingKey;
     }
 
     /** The next revision to deliver; 0 until the cluster has determined it. */
-    long next() {
+    long nextRevision() {
         return nextRevision;
     }
 
-    /** The watch of the cluster that provides the events; null while a new one is being created. */
+    /** The shared watch that provides the events; null while a new one is being created. */
     @Nullable SharedWatch source() {
         return source;
     }
@@ -85,27 +85,27 @@ final class ClientWatch {
     /**
      * Sends the events that the client has not received yet.
      *
-     * @param nextAfter the revision after that of the last event
+     * @param newNextRevision the revision after that of the last event
      */
-    void deliver(WatchResponse response, long nextAfter) {
-        if (nextAfter <= nextRevision) {
+    void deliver(WatchResponse response, long newNextRevision) {
+        if (newNextRevision <= nextRevision) {
             return;
         }
-        WatchResponse.Builder changed = response.toBuilder().setWatchId(id);
+        WatchResponse.Builder forClient = response.toBuilder().setWatchId(id);
         if (response.getEvents(0).getKv().getModRevision() < nextRevision) {
             List<Event> unseen =
                     response.getEventsList().stream()
                             .filter(event -> event.getKv().getModRevision() >= nextRevision)
                             .toList();
-            changed.clearEvents().addAllEvents(unseen);
+            forClient.clearEvents().addAllEvents(unseen);
         }
-        nextRevision = nextAfter;
-        stream.send(changed.build());
+        nextRevision = newNextRevision;
+        stream.send(forClient.build());
     }
 
     /** Notes that no more events will come before this revision. */
-    void advance(long newNext) {
-        nextRevision = Math.max(nextRevision, newNext);
+    void advanceTo(long revision) {
+        nextRevision = Math.max(nextRevision, revision);
     }
 
     /**
@@ -116,7 +116,7 @@ final class ClientWatch {
         if (response.getHeader().getRevision() + 1 < nextRevision) {
             return;
         }
-        advance(response.getHeader().getRevision() + 1);
+        advanceTo(response.getHeader().getRevision() + 1);
         if (wantsProgress) {
             stream.send(response.toBuilder().setWatchId(id).build());
         }

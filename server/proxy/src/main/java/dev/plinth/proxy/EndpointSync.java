@@ -16,11 +16,11 @@ import java.util.concurrent.TimeUnit;
  * --endpoints-auto-sync-interval}. It leaves out learners, and members that have never started and
  * therefore have no name.
  */
-record EndpointSync(EtcdClient cluster, Log log) {
-    private static final long LIST_SECONDS = 5;
+record EndpointSync(EtcdClient client, Log log) {
+    private static final long LIST_TIMEOUT_SECONDS = 5;
 
     /** Updates the servers after each pause, until the thread is interrupted. */
-    void repeat(long pauseNanos) throws InterruptedException {
+    void syncPeriodically(long pauseNanos) throws InterruptedException {
         while (true) {
             TimeUnit.NANOSECONDS.sleep(pauseNanos);
             try {
@@ -37,20 +37,20 @@ record EndpointSync(EtcdClient cluster, Log log) {
      */
     private void sync() throws CallFailure {
         MemberListResponse list =
-                cluster.call(
+                client.call(
                         ClusterGrpc.getMemberListMethod(),
                         MemberListRequest.newBuilder().setLinearizable(true).build(),
-                        Deadline.after(LIST_SECONDS, TimeUnit.SECONDS));
-        boolean hasTls = cluster.settings().tls() != null;
-        List<Endpoint> before = cluster.servers();
-        cluster.follow(
+                        Deadline.after(LIST_TIMEOUT_SECONDS, TimeUnit.SECONDS));
+        boolean hasTls = client.settings().tls() != null;
+        List<Endpoint> before = client.servers();
+        client.updateServers(
                 list.getMembersList().stream()
                         .filter(member -> !member.getIsLearner() && !member.getName().isEmpty())
                         .flatMap(member -> member.getClientURLsList().stream())
                         .map(url -> Endpoint.of(url, hasTls))
                         .distinct()
                         .toList());
-        List<Endpoint> now = cluster.servers();
+        List<Endpoint> now = client.servers();
         if (!now.equals(before)) {
             log.info(
                     "set etcd endpoints by autoSync",

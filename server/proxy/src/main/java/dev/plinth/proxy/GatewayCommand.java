@@ -71,18 +71,18 @@ final class GatewayCommand {
         context.logStart();
         Duration retryDelay = Duration.ofNanos(flags.nanos("retry-delay"));
         if (retryDelay.isNegative()) {
-            throw context.refused("retry-delay must not be negative: " + retryDelay);
+            throw context.failOnStdout("retry-delay must not be negative: " + retryDelay);
         }
-        List<Remote> servers = servers(flags);
+        List<RemoteServer> servers = servers(flags);
         InetSocketAddress address = listenAddress(flags.text("listen-addr"), servers);
         if (servers.isEmpty()) {
-            throw context.refused("no endpoints found");
+            throw context.failOnStdout("no endpoints found");
         }
         RemoteChoice remotes = new RemoteChoice(servers, RandomGenerator.getDefault());
         try (ServerSocketChannel listener = ServerSocketChannel.open()) {
             listener.socket().setReuseAddress(true);
             bind(listener, address);
-            context.readiness().run();
+            context.notifyReady().run();
             try (TcpForwarder forwarder =
                     new TcpForwarder(
                             listener,
@@ -93,7 +93,7 @@ final class GatewayCommand {
                 forwarder.serve();
             }
         } catch (IOException e) {
-            throw context.failed(String.valueOf(e.getMessage()));
+            throw context.failOnStderr(String.valueOf(e.getMessage()));
         }
     }
 
@@ -119,21 +119,21 @@ final class GatewayCommand {
      * Returns the servers that DNS lists. If there are none, returns those from {@code
      * --endpoints}.
      */
-    private List<Remote> servers(ParsedFlags flags) throws ToolFailure {
-        List<Remote> servers =
+    private List<RemoteServer> servers(ParsedFlags flags) throws ToolFailure {
+        List<RemoteServer> servers =
                 new ArrayList<>(
                         new ServerDiscovery(context)
                                 .find(flags, flags.text("trusted-ca-file")).stream()
-                                        .map(server -> Remote.ofRecord(server.target()))
+                                        .map(server -> RemoteServer.ofRecord(server.target()))
                                         .toList());
         if (servers.isEmpty()) {
             for (String endpoint : flags.texts("endpoints")) {
-                String address = withPort(withoutScheme(endpoint));
+                String address = withDefaultPort(withoutScheme(endpoint));
                 HostPort parts = HostPort.parse(address);
                 if (parts == null) {
-                    throw context.refused("error parsing endpoint " + GoText.quote(address));
+                    throw context.failOnStdout("error parsing endpoint " + GoText.quote(address));
                 }
-                servers.add(new Remote(new NameService.Target(parts.host(), parts.port())));
+                servers.add(new RemoteServer(new NameService.Target(parts.host(), parts.port())));
             }
         }
         return servers;
@@ -148,7 +148,7 @@ final class GatewayCommand {
         return start < 0 ? endpoint : endpoint.substring(start + 3).replaceFirst("[/?#].*", "");
     }
 
-    private static String withPort(String endpoint) {
+    private static String withDefaultPort(String endpoint) {
         return endpoint.matches(".*:[0-9]+") ? endpoint : endpoint + ":2379";
     }
 
@@ -156,26 +156,27 @@ final class GatewayCommand {
      * Returns the address on which to listen. Fails if it is one of the servers, because the
      * gateway would then forward connections to itself.
      */
-    private InetSocketAddress listenAddress(String text, List<Remote> servers) throws ToolFailure {
+    private InetSocketAddress listenAddress(String text, List<RemoteServer> servers)
+            throws ToolFailure {
         HostPort listen = HostPort.parse(text);
         if (listen == null) {
-            throw context.refused("failed to validate listen address: " + text);
+            throw context.failOnStdout("failed to validate listen address: " + text);
         }
         List<InetAddress> listenAddresses;
         try {
             listenAddresses = listen.addresses();
         } catch (UnknownHostException _) {
-            throw context.refused("failed to resolve listen host: " + listen.host());
+            throw context.failOnStdout("failed to resolve listen host: " + listen.host());
         }
-        for (Remote server : servers) {
+        for (RemoteServer server : servers) {
             int port = server.target().port();
             for (InetAddress address : addresses(server)) {
                 if (port == listen.port() && listenAddresses.contains(address)) {
-                    throw context.refused(
+                    throw context.failOnStdout(
                             String.format(
                                     Locale.ROOT,
                                     "SRV or endpoint (%s:%d->%s:%d) should not resolve to the gateway listen addr (%s)",
-                                    server.name(),
+                                    server.displayName(),
                                     port,
                                     address.getHostAddress(),
                                     port,
@@ -186,11 +187,11 @@ final class GatewayCommand {
         return new InetSocketAddress(listenAddresses.getFirst(), listen.port());
     }
 
-    private List<InetAddress> addresses(Remote server) throws ToolFailure {
+    private List<InetAddress> addresses(RemoteServer server) throws ToolFailure {
         try {
             return new HostPort(server.target().host(), server.target().port()).addresses();
         } catch (UnknownHostException _) {
-            throw context.refused("failed to resolve endpoint host: " + server.name());
+            throw context.failOnStdout("failed to resolve endpoint host: " + server.displayName());
         }
     }
 }

@@ -10,8 +10,8 @@ import dev.plinth.client.PlinthClient;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.server.boot.discovery.SrvClients;
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.discovery.SrvEndpointFinder;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.http.GeneratedPages;
@@ -53,13 +53,14 @@ import org.jspecify.annotations.Nullable;
  * from the members.
  */
 record GrpcProxyCommand(ProxyContext context) {
-    private static final long DIAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long DIAL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /**
-     * The proxy reads requests of up to this size, which is gRPC's default, or more if {@code
-     * --max-send-bytes} is higher. {@link UpstreamCalls} rejects those above that flag's limit.
+     * The proxy reads requests of up to this size (gRPC's default) or {@code --max-send-bytes},
+     * whichever is larger. {@link UpstreamCallInterceptor} then rejects those above {@code
+     * --max-send-bytes}.
      */
-    private static final int REQUEST_BYTES_MAX = 4 << 20;
+    private static final int DEFAULT_REQUEST_BYTES_MAX = 4 << 20;
 
     Command command() {
         return new Command("grpc-proxy <subcommand>", "grpc-proxy related command")
@@ -70,33 +71,37 @@ record GrpcProxyCommand(ProxyContext context) {
     }
 
     private void start(ParsedFlags flags) throws ToolFailure {
-        GrpcProxyFlags.requirePossible(flags, context);
+        GrpcProxyFlags.validate(flags, context);
         if (flags.isOn("debug")) {
-            context.verbosity().run();
+            context.enableDebugLog().run();
         }
         HostPort listen = HostPort.parse(flags.text("listen-addr"));
         if (listen == null) {
-            throw context.failed(
+            throw context.failOnStderr(
                     "listen tcp: address " + flags.text("listen-addr") + ": not host:port");
         }
         List<String> endpoints = endpoints(flags);
         // With 0 loops, the transport gets Netty's default number.
         try (ExecutorService background = Executors.newVirtualThreadPerTaskExecutor();
                 SocketLoops transport = SocketLoops.open(/* loops= */ 0);
-                EventLoops loops = EventLoops.fastest()) {
+                EventLoops clientLoops = EventLoops.fastest()) {
             ProxyTls tls = ProxyTls.open(flags, listen, background, context.log());
-            try (EtcdClient cluster = client(flags, endpoints, tls.cluster(), loops);
+            try (EtcdClient cluster = client(flags, endpoints, tls.toMembers(), clientLoops);
                     EtcdClient self =
-                            client(flags, List.of(ownAddress(flags, listen)), tls.self(), loops);
+                            client(
+                                    flags,
+                                    List.of(ownAddress(flags, listen)),
+                                    tls.toSelf(),
+                                    clientLoops);
                     ProxyDirectory directory = directory(flags, cluster)) {
                 if (directory != null) {
                     directory.start(background);
                 }
-                Supplier<List<Member>> proxies = proxies(flags, directory);
+                Supplier<List<Member>> proxies = proxyListSupplier(flags, directory);
                 serve(flags, listen, new Parts(tls, cluster, self, proxies, transport, background));
             }
         } catch (TlsException | CallFailure | IOException e) {
-            throw context.failed(String.valueOf(e.getMessage()));
+            throw context.failOnStderr(String.valueOf(e.getMessage()));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
@@ -126,31 +131,31 @@ record GrpcProxyCommand(ProxyContext context) {
         int sendBytesMax = GrpcProxyFlags.sendBytesMax(flags);
         Channel cluster =
                 ClientInterceptors.intercept(
-                        parts.cluster().direct(),
+                        parts.cluster().channelWithToken(),
                         new ClientIdentity.Outgoing(),
-                        new UpstreamCalls(sendBytesMax));
-        KeyNamespace keys = new KeyNamespace(ByteString.copyFromUtf8(flags.text("namespace")));
+                        new UpstreamCallInterceptor(sendBytesMax));
+        KeyNamespace namespace = new KeyNamespace(ByteString.copyFromUtf8(flags.text("namespace")));
         List<ServerServiceDefinition> services =
                 new ProxyServices(
                                 cluster,
-                                keys,
+                                namespace,
                                 new ReadOrder(flags.isOn("experimental-serializable-ordering")),
                                 new ProxyMetrics(metrics),
                                 scheduler(parts.background()))
                         .definitions(parts.proxies());
         if (flags.isOn("experimental-enable-grpc-logging")) {
-            services = services.stream().map(new MessageLog(context.log())::observe).toList();
+            services = services.stream().map(new MessageLog(context.log())::withLogging).toList();
         }
         MethodTable methods =
                 new MethodTable(
-                        StubCall.methods(services),
-                        calls::of,
-                        Math.max(REQUEST_BYTES_MAX, sendBytesMax));
-        MemberMetricsReader members =
+                        ServerCallAdapter.methods(services),
+                        calls::meterFor,
+                        Math.max(DEFAULT_REQUEST_BYTES_MAX, sendBytesMax));
+        MemberMetricsReader memberMetrics =
                 new MemberMetricsReader(
                         parts.cluster(), RandomGenerator.getDefault().nextInt(Integer.MAX_VALUE));
         GeneratedPages pages =
-                new ProxyPages(cluster, parts.self().direct(), members, metrics)
+                new ProxyPages(cluster, parts.self().channelWithToken(), memberMetrics, metrics)
                         .pages(parts.background());
         InetSocketAddress address = new InetSocketAddress(listen.host(), listen.port());
         try (ClientListener _ =
@@ -161,16 +166,16 @@ record GrpcProxyCommand(ProxyContext context) {
                                 parts.transport(),
                                 options(flags),
                                 methods,
-                                parts.tls().clients(),
+                                parts.tls().forClients(),
                                 pages);
-                HttpListener _ = metricsListener(flags, parts, pages)) {
+                HttpListener _ = startMetricsListener(flags, parts, pages)) {
             String listening = "listening for gRPC proxy client requests";
             context.log().info(listening, "address", flags.text("listen-addr"));
             context.log().info("started gRPC proxy", "address", flags.text("listen-addr"));
-            context.readiness().run();
+            context.notifyReady().run();
             long syncNanos = flags.nanos("endpoints-auto-sync-interval");
             if (syncNanos > 0) {
-                new EndpointSync(parts.cluster(), context.log()).repeat(syncNanos);
+                new EndpointSync(parts.cluster(), context.log()).syncPeriodically(syncNanos);
             } else {
                 // Block until the process ends or this thread is interrupted.
                 new CountDownLatch(1).await();
@@ -191,12 +196,12 @@ record GrpcProxyCommand(ProxyContext context) {
                 flags.nanos("grpc-keepalive-interval"),
                 flags.nanos("grpc-keepalive-timeout"),
                 MemoryBudget.unbounded(),
-                /* certificatesNameUsers= */ false,
-                /* connections= */ null);
+                /* identifiesUsersByCertificate= */ false,
+                /* connectionLimit= */ null);
     }
 
     /** Starts the listener for {@code --metrics-addr}. Returns null without that flag. */
-    private @Nullable HttpListener metricsListener(
+    private @Nullable HttpListener startMetricsListener(
             ParsedFlags flags, Parts parts, GeneratedPages pages) throws IOException {
         String text = flags.text("metrics-addr");
         if (text.isEmpty()) {
@@ -208,15 +213,15 @@ record GrpcProxyCommand(ProxyContext context) {
         } catch (IllegalArgumentException e) {
             throw new IOException("--metrics-addr: " + e.getMessage(), e);
         }
-        if (url.isSecure() && parts.tls().clients() == null) {
+        if (url.isSecure() && parts.tls().forClients() == null) {
             throw new IOException(
                     "--metrics-addr=%s: needs http, or https and a certificate".formatted(text));
         }
         context.log().info("gRPC proxy listening for metrics", "address", text);
         return HttpListener.start(
-                PortCheck.address(url, parts.transport()),
+                ListenAddresses.prepareAddress(url, parts.transport()),
                 parts.transport(),
-                url.isSecure() ? parts.tls().clients() : null,
+                url.isSecure() ? parts.tls().forClients() : null,
                 pages);
     }
 
@@ -228,7 +233,7 @@ record GrpcProxyCommand(ProxyContext context) {
         List<String> found =
                 new ServerDiscovery(context)
                         .find(flags, flags.text("cacert")).stream()
-                                .map(SrvClients.Server::url)
+                                .map(SrvEndpointFinder.Server::url)
                                 .toList();
         return found.isEmpty() ? flags.texts("endpoints") : found;
     }
@@ -237,14 +242,14 @@ record GrpcProxyCommand(ProxyContext context) {
             ParsedFlags flags, List<String> endpoints, @Nullable TlsFiles tls, EventLoops loops)
             throws CallFailure {
         long pingNanos = flags.nanos("dial-keepalive-time");
-        return EtcdClient.spreading(
+        return EtcdClient.connectLoadBalanced(
                 new ClientSettings(
                         endpoints,
-                        DIAL_NANOS,
+                        DIAL_TIMEOUT_NANOS,
                         pingNanos > 0 ? pingNanos : Long.MAX_VALUE,
                         flags.nanos("dial-keepalive-timeout"),
                         flags.isOn("permit-without-stream"),
-                        /* maxRequestBytes= */ 0, // UpstreamCalls limits the requests
+                        /* maxRequestBytes= */ 0, // UpstreamCallInterceptor limits the requests
                         GrpcProxyFlags.limit(flags, "max-recv-bytes", Integer.MAX_VALUE),
                         tls,
                         /* user= */ "",
@@ -262,13 +267,13 @@ record GrpcProxyCommand(ProxyContext context) {
      * Returns the source of the member list that clients get. The list contains the proxies, so
      * that clients do not go to the members directly. Returns null if clients get the real list.
      */
-    private static @Nullable Supplier<List<Member>> proxies(
+    private static @Nullable Supplier<List<Member>> proxyListSupplier(
             ParsedFlags flags, @Nullable ProxyDirectory directory) {
         if (directory != null) {
             return directory::members;
         }
-        List<Member> alone = List.of(selfAsMember(flags));
-        return flags.text("advertise-client-url").isEmpty() ? null : () -> alone;
+        List<Member> onlySelf = List.of(selfAsMember(flags));
+        return flags.text("advertise-client-url").isEmpty() ? null : () -> onlySelf;
     }
 
     private static Member selfAsMember(ParsedFlags flags) {
@@ -282,7 +287,7 @@ record GrpcProxyCommand(ProxyContext context) {
      * Creates the directory of proxies, a set of keys in the cluster in which this proxy registers.
      * Returns null without {@code --resolver-prefix}.
      */
-    private @Nullable ProxyDirectory directory(ParsedFlags flags, EtcdClient members)
+    private @Nullable ProxyDirectory directory(ParsedFlags flags, EtcdClient clusterClient)
             throws IOException {
         String prefix = flags.text("resolver-prefix");
         if (prefix.isEmpty()) {
@@ -290,7 +295,7 @@ record GrpcProxyCommand(ProxyContext context) {
         }
         PlinthClient.Builder builder =
                 PlinthClient.builder(
-                                members.servers().stream()
+                                clusterClient.servers().stream()
                                         .map(Endpoint::text)
                                         .toArray(String[]::new))
                         .proxyVariables(System.getenv())
@@ -299,7 +304,7 @@ record GrpcProxyCommand(ProxyContext context) {
         if (syncNanos > 0) {
             builder.autoSync(Duration.ofNanos(syncNanos));
         }
-        TlsFiles tls = members.settings().tls();
+        TlsFiles tls = clusterClient.settings().tls();
         if (tls != null) {
             builder.tls(
                     new TlsConfig(
@@ -309,14 +314,14 @@ record GrpcProxyCommand(ProxyContext context) {
                             /* serverName= */ null,
                             tls.skipsVerification()));
         }
-        PlinthClient cluster;
+        PlinthClient directoryClient;
         try {
-            cluster = builder.build();
+            directoryClient = builder.build();
         } catch (IllegalArgumentException e) {
             throw new IOException(e.getMessage(), e);
         }
         return new ProxyDirectory(
-                cluster.namespace(Bytes.of(flags.text("namespace"))),
+                directoryClient.namespace(Bytes.of(flags.text("namespace"))),
                 prefix,
                 selfAsMember(flags),
                 Duration.ofSeconds(flags.number("resolver-ttl")),

@@ -13,13 +13,13 @@ final class GrpcProxyFlags {
      * The size limit for requests if {@code --max-send-bytes} is not positive. It is the default of
      * etcd's client.
      */
-    private static final int USUAL_SEND_BYTES_MAX = 2 << 20;
+    private static final int FALLBACK_SEND_BYTES_MAX = 2 << 20;
 
     private GrpcProxyFlags() {}
 
     static Flag[] all() {
-        List<Flag> flags = new ArrayList<>(toCluster());
-        flags.addAll(toClients());
+        List<Flag> flags = new ArrayList<>(clusterSideFlags());
+        flags.addAll(clientSideFlags());
         flags.addAll(
                 List.of(
                         Flag.text(
@@ -35,7 +35,7 @@ final class GrpcProxyFlags {
                                 "",
                                 "prefix to use for registering proxy (must be shared with other"
                                         + " grpc-proxy members)"),
-                        of(
+                        typedFlag(
                                 "resolver-ttl",
                                 FlagType.INT,
                                 "0",
@@ -59,12 +59,13 @@ final class GrpcProxyFlags {
         return flags.toArray(Flag[]::new);
     }
 
-    private static Flag of(String name, FlagType type, String initial, String usage) {
-        return new Flag(name, /* shorthand= */ "", type, initial, usage, /* isRequired= */ false);
+    private static Flag typedFlag(String name, FlagType type, String defaultValue, String usage) {
+        return new Flag(
+                name, /* shorthand= */ "", type, defaultValue, usage, /* isRequired= */ false);
     }
 
     /** Returns the flags for the proxy's connections to the cluster. */
-    private static List<Flag> toCluster() {
+    private static List<Flag> clusterSideFlags() {
         List<Flag> flags =
                 new ArrayList<>(
                         ServerDiscovery.flags(
@@ -99,12 +100,12 @@ final class GrpcProxyFlags {
                                 "insecure-skip-tls-verify",
                                 "skip authentication of etcd server TLS certificates (CAUTION: this"
                                         + " option should be enabled only for testing purposes)"),
-                        of(
+                        typedFlag(
                                 "max-send-bytes",
                                 FlagType.INT,
                                 "1572864",
                                 "message send limits in bytes (default value is 1.5 MiB)"),
-                        of(
+                        typedFlag(
                                 "max-recv-bytes",
                                 FlagType.INT,
                                 "2147483647",
@@ -127,7 +128,7 @@ final class GrpcProxyFlags {
     }
 
     /** Returns the flags for the connections of clients to the proxy. */
-    private static List<Flag> toClients() {
+    private static List<Flag> clientSideFlags() {
         return List.of(
                 Flag.text("listen-addr", "127.0.0.1:23790", "listen address"),
                 Flag.text(
@@ -168,7 +169,7 @@ final class GrpcProxyFlags {
                         "",
                         "Maximum TLS version supported by grpc proxy. Possible values: TLS1.2,"
                                 + " TLS1.3 (empty defers to Go)."),
-                of(
+                typedFlag(
                         "max-concurrent-streams",
                         FlagType.UINT32,
                         "4294967295",
@@ -192,26 +193,26 @@ final class GrpcProxyFlags {
 
     /** The size limit for requests to members. */
     static int sendBytesMax(ParsedFlags flags) {
-        return limit(flags, "max-send-bytes", USUAL_SEND_BYTES_MAX);
+        return limit(flags, "max-send-bytes", FALLBACK_SEND_BYTES_MAX);
     }
 
     /**
-     * Returns the value of a flag that sets a limit, or {@code usual} if the value is 0 or less.
+     * Returns the value of a flag that sets a limit, or {@code fallback} if the value is 0 or less.
      */
-    static int limit(ParsedFlags flags, String name, int usual) {
+    static int limit(ParsedFlags flags, String name, int fallback) {
         long given = flags.number(name);
-        return given > 0 ? (int) Math.min(given, Integer.MAX_VALUE) : usual;
+        return given > 0 ? (int) Math.min(given, Integer.MAX_VALUE) : fallback;
     }
 
     /**
      * Fails if the flags are incomplete, or ask for leasing, which this proxy does not have. Warns
      * about {@code --enable-pprof}, which has no effect.
      */
-    static void requirePossible(ParsedFlags flags, ProxyContext context) throws ToolFailure {
+    static void validate(ParsedFlags flags, ProxyContext context) throws ToolFailure {
         // Ignoring this flag would be unsafe: other proxies with the same prefix would go on
         // serving cached keys that this one has overwritten.
         if (!flags.text("experimental-leasing-prefix").isEmpty()) {
-            throw context.failed(
+            throw context.failOnStderr(
                     "--experimental-leasing-prefix is not supported by Plinth's grpc-proxy:"
                             + " linearizable reads are always answered by the cluster");
         }
@@ -233,13 +234,13 @@ final class GrpcProxyFlags {
         String prefix = flags.text("resolver-prefix");
         long ttl = flags.number("resolver-ttl");
         if (!prefix.isEmpty() && ttl < 1) {
-            throw context.failed("invalid resolver-ttl " + ttl);
+            throw context.failOnStderr("invalid resolver-ttl " + ttl);
         }
         if (prefix.isEmpty() && ttl > 0) {
-            throw context.failed("invalid resolver-prefix \"\"");
+            throw context.failOnStderr("invalid resolver-prefix \"\"");
         }
         if (!prefix.isEmpty() && flags.text("advertise-client-url").isEmpty()) {
-            throw context.failed("invalid advertise-client-url \"\"");
+            throw context.failOnStderr("invalid advertise-client-url \"\"");
         }
     }
 }

@@ -22,10 +22,9 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
 
 /**
- * Implements the gRPC proxy's {@code --namespace}, a prefix for all keys. The methods named {@code
- * in} add the prefix to the keys of requests, and those named {@code out} remove it from the keys
- * of responses. So clients only see the keys that start with it. If the prefix is empty, all
- * messages stay unchanged. Thread-safe.
+ * Implements the gRPC proxy's {@code --namespace}, a prefix for all keys. It adds the prefix to the
+ * keys of requests, and removes it from the keys of responses. So clients only see the keys that
+ * start with the prefix. If the prefix is empty, all messages stay unchanged. Thread-safe.
  */
 final class KeyNamespace {
     private final ByteString prefix;
@@ -39,14 +38,13 @@ final class KeyNamespace {
         this.prefixEnd = KeyBytes.prefixEnd(prefix);
     }
 
-    /** Whether clients see all keys, because the prefix is empty. */
-    boolean isWhole() {
+    boolean hasNoPrefix() {
         return prefix.isEmpty();
     }
 
     // ---------------------------------------------------------------- requests
 
-    private ByteString in(ByteString key) {
+    private ByteString withPrefix(ByteString key) {
         if (key.isEmpty()) {
             throw EtcdError.KEY_NOT_PROVIDED.status().asRuntimeException();
         }
@@ -54,41 +52,44 @@ final class KeyNamespace {
     }
 
     /** Translates a range's end. One zero byte, which means no end, becomes the prefix's end. */
-    private ByteString endIn(ByteString rangeEnd) {
+    private ByteString rangeEndWithPrefix(ByteString rangeEnd) {
         return rangeEnd.isEmpty()
                 ? rangeEnd
                 : rangeEnd.equals(KeyBytes.ZERO) ? prefixEnd : prefix.concat(rangeEnd);
     }
 
-    RangeRequest in(RangeRequest request) {
-        return isWhole()
+    RangeRequest withPrefix(RangeRequest request) {
+        return hasNoPrefix()
                 ? request
                 : request.toBuilder()
-                        .setKey(in(request.getKey()))
-                        .setRangeEnd(endIn(request.getRangeEnd()))
+                        .setKey(withPrefix(request.getKey()))
+                        .setRangeEnd(rangeEndWithPrefix(request.getRangeEnd()))
                         .build();
     }
 
-    PutRequest in(PutRequest request) {
-        return isWhole() ? request : request.toBuilder().setKey(in(request.getKey())).build();
+    PutRequest withPrefix(PutRequest request) {
+        return hasNoPrefix()
+                ? request
+                : request.toBuilder().setKey(withPrefix(request.getKey())).build();
     }
 
-    DeleteRangeRequest in(DeleteRangeRequest request) {
-        return isWhole()
+    DeleteRangeRequest withPrefix(DeleteRangeRequest request) {
+        return hasNoPrefix()
                 ? request
                 : request.toBuilder()
-                        .setKey(in(request.getKey()))
-                        .setRangeEnd(endIn(request.getRangeEnd()))
+                        .setKey(withPrefix(request.getKey()))
+                        .setRangeEnd(rangeEndWithPrefix(request.getRangeEnd()))
                         .build();
     }
 
-    TxnRequest in(TxnRequest request) {
-        if (isWhole()) {
+    TxnRequest withPrefix(TxnRequest request) {
+        if (hasNoPrefix()) {
             return request;
         }
         TxnRequest.Builder changed = request.toBuilder();
         for (Compare.Builder compare : changed.getCompareBuilderList()) {
-            compare.setKey(in(compare.getKey())).setRangeEnd(endIn(compare.getRangeEnd()));
+            compare.setKey(withPrefix(compare.getKey()))
+                    .setRangeEnd(rangeEndWithPrefix(compare.getRangeEnd()));
         }
         changed.getSuccessBuilderList().forEach(this::addPrefix);
         changed.getFailureBuilderList().forEach(this::addPrefix);
@@ -97,18 +98,19 @@ final class KeyNamespace {
 
     private void addPrefix(RequestOp.Builder operation) {
         switch (operation.getRequestCase()) {
-            case REQUEST_RANGE -> operation.setRequestRange(in(operation.getRequestRange()));
-            case REQUEST_PUT -> operation.setRequestPut(in(operation.getRequestPut()));
+            case REQUEST_RANGE ->
+                    operation.setRequestRange(withPrefix(operation.getRequestRange()));
+            case REQUEST_PUT -> operation.setRequestPut(withPrefix(operation.getRequestPut()));
             case REQUEST_DELETE_RANGE ->
-                    operation.setRequestDeleteRange(in(operation.getRequestDeleteRange()));
-            case REQUEST_TXN -> operation.setRequestTxn(in(operation.getRequestTxn()));
+                    operation.setRequestDeleteRange(withPrefix(operation.getRequestDeleteRange()));
+            case REQUEST_TXN -> operation.setRequestTxn(withPrefix(operation.getRequestTxn()));
             case REQUEST_NOT_SET -> {}
         }
     }
 
     /** Translates a request for a watch. An empty key means the lowest one, as on a server. */
-    WatchRequest in(WatchRequest request) {
-        if (isWhole() || !request.hasCreateRequest()) {
+    WatchRequest withPrefix(WatchRequest request) {
+        if (hasNoPrefix() || !request.hasCreateRequest()) {
             return request;
         }
         WatchCreateRequest create = request.getCreateRequest();
@@ -116,26 +118,26 @@ final class KeyNamespace {
                 .setCreateRequest(
                         create.toBuilder()
                                 .setKey(
-                                        in(
+                                        withPrefix(
                                                 create.getKey().isEmpty()
                                                         ? KeyBytes.ZERO
                                                         : create.getKey()))
-                                .setRangeEnd(endIn(create.getRangeEnd())))
+                                .setRangeEnd(rangeEndWithPrefix(create.getRangeEnd())))
                 .build();
     }
 
     // -------------------------------------------------------------- responses
 
-    private ByteString out(ByteString key) {
+    private ByteString withoutPrefix(ByteString key) {
         return key.startsWith(prefix) ? key.substring(prefix.size()) : key;
     }
 
     private void removePrefix(KeyValue.Builder pair) {
-        pair.setKey(out(pair.getKey()));
+        pair.setKey(withoutPrefix(pair.getKey()));
     }
 
-    RangeResponse out(RangeResponse response) {
-        if (isWhole() || response.getKvsCount() == 0) {
+    RangeResponse withoutPrefix(RangeResponse response) {
+        if (hasNoPrefix() || response.getKvsCount() == 0) {
             return response;
         }
         RangeResponse.Builder changed = response.toBuilder();
@@ -143,8 +145,8 @@ final class KeyNamespace {
         return changed.build();
     }
 
-    PutResponse out(PutResponse response) {
-        if (isWhole() || !response.hasPrevKv()) {
+    PutResponse withoutPrefix(PutResponse response) {
+        if (hasNoPrefix() || !response.hasPrevKv()) {
             return response;
         }
         PutResponse.Builder changed = response.toBuilder();
@@ -152,8 +154,8 @@ final class KeyNamespace {
         return changed.build();
     }
 
-    DeleteRangeResponse out(DeleteRangeResponse response) {
-        if (isWhole() || response.getPrevKvsCount() == 0) {
+    DeleteRangeResponse withoutPrefix(DeleteRangeResponse response) {
+        if (hasNoPrefix() || response.getPrevKvsCount() == 0) {
             return response;
         }
         DeleteRangeResponse.Builder changed = response.toBuilder();
@@ -161,8 +163,8 @@ final class KeyNamespace {
         return changed.build();
     }
 
-    TxnResponse out(TxnResponse response) {
-        if (isWhole()) {
+    TxnResponse withoutPrefix(TxnResponse response) {
+        if (hasNoPrefix()) {
             return response;
         }
         TxnResponse.Builder changed = response.toBuilder();
@@ -172,17 +174,19 @@ final class KeyNamespace {
 
     private void removePrefix(ResponseOp.Builder response) {
         switch (response.getResponseCase()) {
-            case RESPONSE_RANGE -> response.setResponseRange(out(response.getResponseRange()));
-            case RESPONSE_PUT -> response.setResponsePut(out(response.getResponsePut()));
+            case RESPONSE_RANGE ->
+                    response.setResponseRange(withoutPrefix(response.getResponseRange()));
+            case RESPONSE_PUT -> response.setResponsePut(withoutPrefix(response.getResponsePut()));
             case RESPONSE_DELETE_RANGE ->
-                    response.setResponseDeleteRange(out(response.getResponseDeleteRange()));
-            case RESPONSE_TXN -> response.setResponseTxn(out(response.getResponseTxn()));
+                    response.setResponseDeleteRange(
+                            withoutPrefix(response.getResponseDeleteRange()));
+            case RESPONSE_TXN -> response.setResponseTxn(withoutPrefix(response.getResponseTxn()));
             case RESPONSE_NOT_SET -> {}
         }
     }
 
-    WatchResponse out(WatchResponse response) {
-        if (isWhole() || response.getEventsCount() == 0) {
+    WatchResponse withoutPrefix(WatchResponse response) {
+        if (hasNoPrefix() || response.getEventsCount() == 0) {
             return response;
         }
         WatchResponse.Builder changed = response.toBuilder();
@@ -196,14 +200,14 @@ final class KeyNamespace {
     }
 
     /** Translates the keys of a lease, and omits those that clients must not see. */
-    LeaseTimeToLiveResponse out(LeaseTimeToLiveResponse response) {
-        if (isWhole()) {
+    LeaseTimeToLiveResponse withoutPrefix(LeaseTimeToLiveResponse response) {
+        if (hasNoPrefix()) {
             return response;
         }
         LeaseTimeToLiveResponse.Builder changed = response.toBuilder().clearKeys();
         response.getKeysList().stream()
                 .filter(key -> key.startsWith(prefix))
-                .map(this::out)
+                .map(this::withoutPrefix)
                 .forEach(changed::addKeys);
         return changed.build();
     }

@@ -28,20 +28,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The gRPC proxy's KV service, which handles reads and writes of keys. The cache responds to
- * serializable reads if it can, and the cluster responds to everything else. Each write is reported
- * to {@link ResponseCache#written}, which drops the outdated responses. The revision 0 there means
- * that the call has failed, and its outcome is unknown.
+ * serializable reads if it can, and the cluster responds to everything else. Each write drops the
+ * outdated responses with {@link ResponseCache#invalidate}. A failed write does so too, with the
+ * revision 0, because it may still have taken effect.
  */
 final class KvProxy extends KVGrpc.KVImplBase {
     private final Channel cluster;
-    private final KeyNamespace keys;
-    private final ReadOrder order;
+    private final KeyNamespace namespace;
+    private final ReadOrder readOrder;
     private final ResponseCache cache;
 
-    KvProxy(Channel cluster, KeyNamespace keys, ReadOrder order, ResponseCache cache) {
-        this.order = order;
+    KvProxy(Channel cluster, KeyNamespace namespace, ReadOrder readOrder, ResponseCache cache) {
+        this.readOrder = readOrder;
         this.cluster = cluster;
-        this.keys = keys;
+        this.namespace = namespace;
         this.cache = cache;
     }
 
@@ -65,13 +65,13 @@ final class KvProxy extends KVGrpc.KVImplBase {
         call(
                 KVGrpc.getRangeMethod(),
                 request,
-                keys::in,
+                namespace::withPrefix,
                 () -> {},
                 client,
                 response -> {
-                    RangeResponse seen = keys.out(response);
-                    cache.add(token, request, seen);
-                    return seen;
+                    RangeResponse forClient = namespace.withoutPrefix(response);
+                    cache.add(token, request, forClient);
+                    return forClient;
                 });
     }
 
@@ -80,13 +80,13 @@ final class KvProxy extends KVGrpc.KVImplBase {
         call(
                 KVGrpc.getPutMethod(),
                 request,
-                keys::in,
-                () -> cache.written(request.getKey(), ByteString.EMPTY, /* revision= */ 0),
+                namespace::withPrefix,
+                () -> cache.invalidate(request.getKey(), ByteString.EMPTY, /* revision= */ 0),
                 client,
                 response -> {
                     long revision = response.getHeader().getRevision();
-                    cache.written(request.getKey(), ByteString.EMPTY, revision);
-                    return keys.out(response);
+                    cache.invalidate(request.getKey(), ByteString.EMPTY, revision);
+                    return namespace.withoutPrefix(response);
                 });
     }
 
@@ -96,13 +96,13 @@ final class KvProxy extends KVGrpc.KVImplBase {
         call(
                 KVGrpc.getDeleteRangeMethod(),
                 request,
-                keys::in,
-                () -> cache.written(request.getKey(), request.getRangeEnd(), /* revision= */ 0),
+                namespace::withPrefix,
+                () -> cache.invalidate(request.getKey(), request.getRangeEnd(), /* revision= */ 0),
                 client,
                 response -> {
                     long revision = response.getHeader().getRevision();
-                    cache.written(request.getKey(), request.getRangeEnd(), revision);
-                    return keys.out(response);
+                    cache.invalidate(request.getKey(), request.getRangeEnd(), revision);
+                    return namespace.withoutPrefix(response);
                 });
     }
 
@@ -112,13 +112,13 @@ final class KvProxy extends KVGrpc.KVImplBase {
         call(
                 KVGrpc.getTxnMethod(),
                 request,
-                keys::in,
+                namespace::withPrefix,
                 () -> invalidateBothBranches(request),
                 client,
                 response -> {
-                    TxnResponse seen = keys.out(response);
-                    updateCache(token, request, seen, response.getHeader());
-                    return seen;
+                    TxnResponse forClient = namespace.withoutPrefix(response);
+                    updateCache(token, request, forClient, response.getHeader());
+                    return forClient;
                 });
     }
 
@@ -150,11 +150,11 @@ final class KvProxy extends KVGrpc.KVImplBase {
         long revision = header.getRevision();
         request.getCompareList()
                 .forEach(compare ->
-                        cache.written(compare.getKey(), compare.getRangeEnd(), revision));
-        List<RequestOp> done =
+                        cache.invalidate(compare.getKey(), compare.getRangeEnd(), revision));
+        List<RequestOp> executed =
                 response.getSucceeded() ? request.getSuccessList() : request.getFailureList();
-        for (int i = 0; i < done.size(); i++) {
-            RequestOp operation = done.get(i);
+        for (int i = 0; i < executed.size(); i++) {
+            RequestOp operation = executed.get(i);
             ResponseOp result = response.getResponses(i);
             if (operation.hasRequestTxn()) {
                 updateCache(token, operation.getRequestTxn(), result.getResponseTxn(), header);
@@ -171,10 +171,10 @@ final class KvProxy extends KVGrpc.KVImplBase {
 
     private void invalidate(RequestOp operation, long revision) {
         if (operation.hasRequestPut()) {
-            cache.written(operation.getRequestPut().getKey(), ByteString.EMPTY, revision);
+            cache.invalidate(operation.getRequestPut().getKey(), ByteString.EMPTY, revision);
         } else if (operation.hasRequestDeleteRange()) {
             DeleteRangeRequest deletion = operation.getRequestDeleteRange();
-            cache.written(deletion.getKey(), deletion.getRangeEnd(), revision);
+            cache.invalidate(deletion.getKey(), deletion.getRangeEnd(), revision);
         }
     }
 
@@ -187,7 +187,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 () -> {},
                 client,
                 response -> {
-                    cache.compacted(request.getRevision());
+                    cache.recordCompaction(request.getRevision());
                     return response;
                 });
     }
@@ -231,17 +231,18 @@ final class KvProxy extends KVGrpc.KVImplBase {
             Runnable invalidateOnFailure,
             StreamObserver<A> client,
             UnaryOperator<A> convertResponse) {
-        long floor = order.floor();
+        long revisionFloor = readOrder.revisionFloor();
         ClientCalls.asyncUnaryCall(
                 cluster.newCall(method, CallOptions.DEFAULT),
                 converted,
                 new StreamObserver<>() {
-                    private @Nullable Q retry;
+                    private @Nullable Q retryRequest;
 
                     @Override
                     public void onNext(A response) {
-                        retry = order.instead(converted, response, floor);
-                        if (retry == null) {
+                        retryRequest =
+                                readOrder.retryRequestIfStale(converted, response, revisionFloor);
+                        if (retryRequest == null) {
                             client.onNext(convertResponse.apply(response));
                         }
                     }
@@ -254,7 +255,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
 
                     @Override
                     public void onCompleted() {
-                        Q again = retry;
+                        Q again = retryRequest;
                         if (again == null) {
                             client.onCompleted();
                         } else {

@@ -3,7 +3,7 @@ package dev.plinth.proxy;
 import dev.plinth.server.clients.http.GeneratedPages.Page;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.client.PageConnection;
+import dev.plinth.tools.client.HttpPageReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -13,17 +13,17 @@ import java.util.List;
  * asking the same member, so that counters do not jump. The member only changes when the proxy's
  * list of servers does.
  *
- * @param choice selects the member; any number that is not negative
+ * @param memberIndex selects the member, modulo their number; not negative
  */
-record MemberMetricsReader(EtcdClient cluster, int choice) {
+record MemberMetricsReader(EtcdClient client, int memberIndex) {
     private static final int TIMEOUT_MILLIS = 10_000;
 
-    Page page() {
-        List<Endpoint> members = cluster.servers();
-        String member = members.get(choice % members.size()).text();
+    Page fetchPage() {
+        List<Endpoint> members = client.servers();
+        String member = members.get(memberIndex % members.size()).text();
         try {
             byte[] page =
-                    PageConnection.read(member, "/metrics", cluster.settings(), TIMEOUT_MILLIS);
+                    HttpPageReader.read(member, "/metrics", client.settings(), TIMEOUT_MILLIS);
             return new Page(
                     200, "text/plain; version=0.0.4", new String(page, StandardCharsets.UTF_8));
         } catch (IOException _) {

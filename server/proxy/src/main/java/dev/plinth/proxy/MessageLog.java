@@ -30,7 +30,7 @@ record MessageLog(Log log) implements ServerInterceptor {
     private static final JsonFormat.Printer JSON =
             JsonFormat.printer().omittingInsignificantWhitespace();
 
-    ServerServiceDefinition observe(ServerServiceDefinition service) {
+    ServerServiceDefinition withLogging(ServerServiceDefinition service) {
         return ServerInterceptors.intercept(service, this);
     }
 

@@ -9,22 +9,23 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What the commands {@code gateway} and {@code grpc-proxy} need from the process.
+ * What the commands {@code gateway} and {@code grpc-proxy} need from the process, with helpers that
+ * log the start and print failures.
  *
- * @param names looks up the DNS records for {@code --discovery-srv}
- * @param words the arguments on the process's command line
- * @param verbosity switches the log to the level {@code debug}
- * @param readiness tells the program which started this process that it is ready
+ * @param nameService looks up the DNS records for {@code --discovery-srv}
+ * @param arguments the arguments on the process's command line
+ * @param enableDebugLog switches the log to the level {@code debug}
+ * @param notifyReady tells the program which started this process that it is ready
  */
 record ProxyContext(
         Console console,
         Log log,
-        NameService names,
-        List<String> words,
-        Runnable verbosity,
-        Runnable readiness) {
+        NameService nameService,
+        List<String> arguments,
+        Runnable enableDebugLog,
+        Runnable notifyReady) {
     ProxyContext {
-        words = List.copyOf(words);
+        arguments = List.copyOf(arguments);
     }
 
     /**
@@ -33,7 +34,7 @@ record ProxyContext(
     void logStart() {
         List<String> all = new ArrayList<>();
         all.add("etcd");
-        all.addAll(Secrets.inArguments(words));
+        all.addAll(Secrets.hideInArguments(arguments));
         log.info("Running: ", "args", all);
     }
 
@@ -41,13 +42,13 @@ record ProxyContext(
      * Prints a message on standard output, and returns the exception to throw. This is for the
      * failures that etcd prints there instead of on standard error.
      */
-    ToolFailure refused(String message) {
+    ToolFailure failOnStdout(String message) {
         console.println(message);
         return ToolFailure.silent(ToolFailure.ERROR);
     }
 
     /** Prints a message on standard error, and returns the exception to throw. */
-    ToolFailure failed(String message) {
+    ToolFailure failOnStderr(String message) {
         console.error(message);
         return ToolFailure.silent(ToolFailure.ERROR);
     }

@@ -36,7 +36,7 @@ final class ProxyDirectory implements AutoCloseable {
     private static final String METADATA = "Metadata";
     private static final String NAME = "name";
 
-    private final PlinthClient cluster;
+    private final PlinthClient client;
     private final Bytes prefix;
     private final Member self;
     private final Duration ttl;
@@ -45,13 +45,13 @@ final class ProxyDirectory implements AutoCloseable {
     private volatile boolean isClosed;
 
     /**
-     * @param cluster a client that sees the same keys as the proxy's clients; the directory closes
+     * @param client a client that sees the same keys as the proxy's clients; the directory closes
      *     it
      * @param self name and address of this proxy
      * @param ttl how long the key remains after the proxy has died
      */
-    ProxyDirectory(PlinthClient cluster, String prefix, Member self, Duration ttl, Log log) {
-        this.cluster = cluster;
+    ProxyDirectory(PlinthClient client, String prefix, Member self, Duration ttl, Log log) {
+        this.client = client;
         this.prefix = Bytes.of(prefix).concat("/");
         this.self = self;
         this.ttl = ttl;
@@ -59,11 +59,12 @@ final class ProxyDirectory implements AutoCloseable {
     }
 
     /**
-     * Registers this proxy and follows the others until the directory is closed. Uses two threads.
+     * Registers this proxy and watches the others' keys until the directory is closed. Uses two
+     * threads.
      */
     void start(Executor background) {
         background.execute(() -> repeat(this::register, "failed to create a session"));
-        background.execute(() -> repeat(this::follow, "failed to follow the other proxies"));
+        background.execute(() -> repeat(this::watchProxies, "failed to follow the other proxies"));
     }
 
     /** Returns all registered proxies, or only this one if none is registered yet. */
@@ -93,17 +94,17 @@ final class ProxyDirectory implements AutoCloseable {
     @Override
     public void close() {
         isClosed = true;
-        cluster.close();
+        client.close();
     }
 
     /** Registers this proxy. Returns when the registration is lost. */
     private void register() {
         String address = self.getClientURLs(0);
-        try (Session session = Session.open(cluster, ttl)) {
+        try (Session session = Session.open(client, ttl)) {
             var _ =
-                    cluster.kv()
+                    client.kv()
                             .put(
-                                    Put.of(prefix.concat(address), Bytes.of(entry(self)))
+                                    Put.of(prefix.concat(address), Bytes.of(encode(self)))
                                             .lease(session.lease()));
             log.info(
                     "registered session with lease", "addr", address, "lease-ttl", ttl.toSeconds());
@@ -116,15 +117,15 @@ final class ProxyDirectory implements AutoCloseable {
     }
 
     /** Reads the keys of all proxies, and then watches them. Blocks while it does so. */
-    private void follow() {
-        Mirror.follow(cluster, KeyRange.prefix(prefix), new Entries());
+    private void watchProxies() {
+        Mirror.follow(client, KeyRange.prefix(prefix), new ProxyListUpdater());
     }
 
     /**
      * Updates the list of proxies from their keys: first from a full reading, and then from each
      * change.
      */
-    private final class Entries implements Mirror.Sink {
+    private final class ProxyListUpdater implements Mirror.Sink {
         private final SortedMap<Bytes, Member> members = new TreeMap<>();
 
         @Override
@@ -134,7 +135,7 @@ final class ProxyDirectory implements AutoCloseable {
 
         @Override
         public void item(KeyValue item) {
-            read(item.value().utf8())
+            decode(item.value().utf8())
                     .ifPresentOrElse(
                             member -> members.put(item.key(), member),
                             () -> members.remove(item.key()));
@@ -156,7 +157,7 @@ final class ProxyDirectory implements AutoCloseable {
     }
 
     /** Encodes a proxy as the JSON value of its key. */
-    static String entry(Member proxy) {
+    static String encode(Member proxy) {
         JsonObject metadata = new JsonObject();
         metadata.addProperty(NAME, proxy.getName());
         JsonObject entry = new JsonObject();
@@ -170,7 +171,7 @@ final class ProxyDirectory implements AutoCloseable {
      * Decodes the value of a key, which any program may have written. Empty if it contains no
      * address.
      */
-    static Optional<Member> read(String entry) {
+    static Optional<Member> decode(String entry) {
         return field(entry, ADDRESS)
                 .map(address ->
                         Member.newBuilder()

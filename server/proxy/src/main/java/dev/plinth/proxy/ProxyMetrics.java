@@ -9,12 +9,17 @@ import dev.plinth.server.observability.Metrics;
  *
  * @param hits serializable reads that the cache has answered
  * @param misses serializable reads whose response was not in the cache
- * @param cached the number of responses in the cache
- * @param coalescedWatches clients' watches that did not need another watch of the cluster
+ * @param cachedResponses the number of responses in the cache
+ * @param coalescedWatches clients' watches that share one of the proxy's existing watches on the
+ *     cluster
  * @param coalescedEvents responses that the cluster did not have to send because watches are shared
  */
 record ProxyMetrics(
-        Gauge hits, Gauge misses, Gauge cached, Gauge coalescedWatches, Counter coalescedEvents) {
+        Gauge hits,
+        Gauge misses,
+        Gauge cachedResponses,
+        Gauge coalescedWatches,
+        Counter coalescedEvents) {
     ProxyMetrics(Metrics metrics) {
         this(
                 metrics.gauge("etcd_grpc_proxy_cache_hits_total", "Total number of cache hits"),

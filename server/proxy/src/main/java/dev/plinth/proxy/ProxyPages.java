@@ -28,25 +28,26 @@ import java.util.concurrent.TimeoutException;
  * The proxy's HTTP pages: health and metrics, both of the cluster and of the proxy itself.
  *
  * @param self connects to this proxy, like its clients do
- * @param members reads the metrics of a member
+ * @param memberMetrics reads the metrics of a member
  */
-record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Metrics metrics) {
+record ProxyPages(
+        Channel cluster, Channel self, MemberMetricsReader memberMetrics, Metrics metrics) {
     private static final String TEXT = "text/plain; charset=utf-8";
-    private static final long READ_SECONDS = 1;
-    private static final long WATCH_SECONDS = 3;
+    private static final long READ_TIMEOUT_SECONDS = 1;
+    private static final long WATCH_TIMEOUT_SECONDS = 3;
     private static final ByteString PROBE_KEY = ByteString.copyFromUtf8("a");
 
     GeneratedPages pages(Executor background) {
         return new GeneratedPages(
                 Map.of(
                         "/metrics",
-                        members::page,
+                        memberMetrics::fetchPage,
                         "/health",
-                        () -> health(readFailure(cluster)),
+                        () -> health(checkRead(cluster)),
                         "/proxy/metrics",
                         this::ownMetrics,
                         "/proxy/health",
-                        () -> health(ownFailure())),
+                        () -> health(checkOwnHealth())),
                 background);
     }
 
@@ -67,13 +68,14 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
      * Makes a read and returns why it failed; empty if it did not fail. A lack of permission does
      * not count, because it shows that the server works.
      */
-    private static String readFailure(Channel server) {
+    private static String checkRead(Channel server) {
         try {
             var _ =
                     ClientCalls.blockingUnaryCall(
                             server,
                             KVGrpc.getRangeMethod(),
-                            CallOptions.DEFAULT.withDeadlineAfter(READ_SECONDS, TimeUnit.SECONDS),
+                            CallOptions.DEFAULT.withDeadlineAfter(
+                                    READ_TIMEOUT_SECONDS, TimeUnit.SECONDS),
                             RangeRequest.newBuilder().setKey(PROBE_KEY).build());
             return "";
         } catch (StatusRuntimeException e) {
@@ -87,8 +89,8 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
      * Makes a read and creates a watch through this proxy. Returns why that failed; empty if it did
      * not fail.
      */
-    private String ownFailure() {
-        String failure = readFailure(self);
+    private String checkOwnHealth() {
+        String failure = checkRead(self);
         if (!failure.isEmpty()) {
             return failure;
         }
@@ -100,7 +102,7 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
                     WatchRequest.newBuilder()
                             .setCreateRequest(WatchCreateRequest.newBuilder().setKey(PROBE_KEY))
                             .build());
-            return watch.read(WATCH_SECONDS, TimeUnit.SECONDS) == null ? "WATCH ENDED" : "";
+            return watch.read(WATCH_TIMEOUT_SECONDS, TimeUnit.SECONDS) == null ? "WATCH ENDED" : "";
         } catch (TimeoutException _) {
             return "WATCH TIMEOUT";
         } catch (StatusException e) {

@@ -38,31 +38,31 @@ import org.jspecify.annotations.Nullable;
  */
 final class ProxyServices {
     /** The methods that do not change users or roles. */
-    private static final Set<String> READING_AUTH =
+    private static final Set<String> READ_ONLY_AUTH_METHODS =
             Set.of("AuthStatus", "Authenticate", "UserGet", "UserList", "RoleGet", "RoleList");
 
     private final Channel cluster;
-    private final KeyNamespace keys;
-    private final ReadOrder order;
+    private final KeyNamespace namespace;
+    private final ReadOrder readOrder;
     private final ResponseCache cache;
     private final WatchProxy watches;
-    private final RenewalProxy renewals;
+    private final LeaseRenewalProxy renewals;
 
     /**
      * @param cluster makes calls in the name of {@link ClientIdentity#current()}
      */
     ProxyServices(
             Channel cluster,
-            KeyNamespace keys,
-            ReadOrder order,
+            KeyNamespace namespace,
+            ReadOrder readOrder,
             ProxyMetrics metrics,
             TaskScheduler scheduler) {
         this.cluster = cluster;
-        this.keys = keys;
-        this.order = order;
+        this.namespace = namespace;
+        this.readOrder = readOrder;
         this.cache = new ResponseCache(metrics);
-        this.watches = new WatchProxy(cluster, keys, metrics, scheduler);
-        this.renewals = new RenewalProxy(cluster, scheduler);
+        this.watches = new WatchProxy(cluster, namespace, metrics, scheduler);
+        this.renewals = new LeaseRenewalProxy(cluster, scheduler);
     }
 
     /**
@@ -75,7 +75,7 @@ final class ProxyServices {
         return List.of(
                         kv(),
                         watches.bindService(),
-                        service(
+                        relayedService(
                                 LeaseGrpc.getServiceDescriptor(),
                                 renewals.bindService()
                                         .getMethod(
@@ -84,14 +84,16 @@ final class ProxyServices {
                                 relay(
                                         LeaseGrpc.getLeaseTimeToLiveMethod(),
                                         UnaryOperator.identity(),
-                                        keys::out)),
+                                        namespace::withoutPrefix)),
                         proxies == null
-                                ? service(ClusterGrpc.getServiceDescriptor())
-                                : service(ClusterGrpc.getServiceDescriptor(), members(proxies)),
+                                ? relayedService(ClusterGrpc.getServiceDescriptor())
+                                : relayedService(
+                                        ClusterGrpc.getServiceDescriptor(),
+                                        memberListMethod(proxies)),
                         auth(),
-                        service(MaintenanceGrpc.getServiceDescriptor()),
-                        service(ElectionGrpc.getServiceDescriptor()),
-                        service(LockGrpc.getServiceDescriptor()))
+                        relayedService(MaintenanceGrpc.getServiceDescriptor()),
+                        relayedService(ElectionGrpc.getServiceDescriptor()),
+                        relayedService(LockGrpc.getServiceDescriptor()))
                 .stream()
                 .map(service ->
                         ServerInterceptors.intercept(service, new ClientIdentity.Incoming()))
@@ -99,31 +101,37 @@ final class ProxyServices {
     }
 
     private ServerServiceDefinition kv() {
-        List<ServerMethodDefinition<?, ?>> own =
+        List<ServerMethodDefinition<?, ?>> overrides =
                 new ArrayList<>(
-                        new KvProxy(cluster, keys, order, cache).bindService().getMethods());
-        own.add(
+                        new KvProxy(cluster, namespace, readOrder, cache)
+                                .bindService()
+                                .getMethods());
+        overrides.add(
                 relay(
                         KVGrpc.getRangeStreamMethod(),
-                        keys::in,
+                        namespace::withPrefix,
                         response ->
                                 RangeStreamResponse.newBuilder()
-                                        .setRangeResponse(keys.out(response.getRangeResponse()))
+                                        .setRangeResponse(
+                                                namespace.withoutPrefix(
+                                                        response.getRangeResponse()))
                                         .build()));
-        return service(
-                KVGrpc.getServiceDescriptor(), own.toArray(ServerMethodDefinition<?, ?>[]::new));
+        return relayedService(
+                KVGrpc.getServiceDescriptor(),
+                overrides.toArray(ServerMethodDefinition<?, ?>[]::new));
     }
 
     /**
-     * The service for users and roles. All of its methods but those in {@link #READING_AUTH} may
-     * change what users can see, so they clear the cache.
+     * The service for users and roles. All of its methods but those in {@link
+     * #READ_ONLY_AUTH_METHODS} may change what users can see, so they clear the cache.
      */
     private ServerServiceDefinition auth() {
-        return service(
+        return relayedService(
                 AuthGrpc.getServiceDescriptor(),
                 AuthGrpc.getServiceDescriptor().getMethods().stream()
                         .filter(method ->
-                                !READING_AUTH.contains(String.valueOf(method.getBareMethodName())))
+                                !READ_ONLY_AUTH_METHODS.contains(
+                                        String.valueOf(method.getBareMethodName())))
                         .map(method ->
                                 relay(
                                         withRawMessages(method),
@@ -135,7 +143,7 @@ final class ProxyServices {
                         .toArray(ServerMethodDefinition<?, ?>[]::new));
     }
 
-    private static ServerMethodDefinition<?, ?> members(Supplier<List<Member>> proxies) {
+    private static ServerMethodDefinition<?, ?> memberListMethod(Supplier<List<Member>> proxies) {
         return ServerMethodDefinition.create(
                 ClusterGrpc.getMemberListMethod(),
                 ServerCalls.<MemberListRequest, MemberListResponse>asyncUnaryCall((_, client) -> {
@@ -149,7 +157,7 @@ final class ProxyServices {
      * Defines a service that relays all its methods to the cluster unchanged, except for those in
      * {@code overrides}. If two overrides have the same name, the later one counts.
      */
-    private ServerServiceDefinition service(
+    private ServerServiceDefinition relayedService(
             ServiceDescriptor service, ServerMethodDefinition<?, ?>... overrides) {
         ServerServiceDefinition.Builder builder =
                 ServerServiceDefinition.builder(service.getName());
@@ -170,17 +178,19 @@ final class ProxyServices {
     }
 
     private <Q, A> ServerMethodDefinition<Q, A> relay(
-            MethodDescriptor<Q, A> method, UnaryOperator<Q> requests, UnaryOperator<A> responses) {
+            MethodDescriptor<Q, A> method,
+            UnaryOperator<Q> mapRequest,
+            UnaryOperator<A> mapResponse) {
         return ServerMethodDefinition.create(
-                method, new Relay<>(cluster, method, requests, responses));
+                method, new Relay<>(cluster, method, mapRequest, mapResponse));
     }
 
     private static MethodDescriptor<byte[], byte[]> withRawMessages(MethodDescriptor<?, ?> method) {
-        return method.toBuilder(Bytes.INSTANCE, Bytes.INSTANCE).build();
+        return method.toBuilder(RawMarshaller.INSTANCE, RawMarshaller.INSTANCE).build();
     }
 
     /** Passes messages on without decoding them. */
-    private enum Bytes implements Marshaller<byte[]> {
+    private enum RawMarshaller implements Marshaller<byte[]> {
         INSTANCE;
 
         @Override

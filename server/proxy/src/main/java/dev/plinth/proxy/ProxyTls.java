@@ -24,27 +24,29 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The TLS settings for both sides of the proxy.
+ * The TLS settings of the gRPC proxy, toward the members and toward its clients. {@link #open}
+ * reads them from the flags, and may generate a certificate for {@code --auto-tls}.
  *
- * @param cluster for connections to members; null for plain text, unless an endpoint requires TLS
- * @param clients for the listeners; null for plain text
- * @param self for connections of the proxy to itself
+ * @param toMembers for connections to members; null for plain text, unless an endpoint requires TLS
+ * @param forClients for the listeners; null for plain text
+ * @param toSelf for connections of the proxy to itself
  */
-record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullable TlsFiles self) {
+record ProxyTls(
+        @Nullable TlsFiles toMembers, @Nullable ServerTls forClients, @Nullable TlsFiles toSelf) {
     static ProxyTls open(ParsedFlags flags, HostPort listen, Executor lookups, Log log)
             throws TlsException {
-        TlsSettings given = ofListeners(flags);
+        TlsSettings given = listenerSettings(flags);
         boolean isSecure =
                 given.certificate() != null
                         || given.key() != null
-                        || given.authorities() != null
-                        || given.isAutomatic();
+                        || given.caFile() != null
+                        || given.isAutoTls();
         if (!isSecure) {
-            return new ProxyTls(ofCluster(flags), /* clients= */ null, /* self= */ null);
+            return new ProxyTls(clusterTlsFiles(flags), /* forClients= */ null, /* toSelf= */ null);
         }
         // With --auto-tls and no certificate, this generates one in the data directory.
         TlsSettings settings =
-                AutoTlsCertificate.complete(
+                AutoTlsCertificate.addIfRequested(
                         given,
                         Path.of(flags.text("data-dir")).resolve("fixtures").resolve("proxy"),
                         List.of(listen.host()),
@@ -52,9 +54,14 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                         RandomGenerator.of("SecureRandom"),
                         log);
         return new ProxyTls(
-                ofCluster(flags),
+                clusterTlsFiles(flags),
                 ServerTls.open(
-                        settings, "client", ServerTls.HTTP, lookups, InstantSource.system(), log),
+                        settings,
+                        "client",
+                        ServerTls.HTTP_PROTOCOLS,
+                        lookups,
+                        InstantSource.system(),
+                        log),
                 TlsFlags.files(
                         String.valueOf(settings.certificate()),
                         String.valueOf(settings.key()),
@@ -63,7 +70,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                         /* skipsVerification= */ !given.hasCertificate()));
     }
 
-    private static TlsSettings ofListeners(ParsedFlags flags) {
+    private static TlsSettings listenerSettings(ParsedFlags flags) {
         Path authorities = flags.path("trusted-ca-file");
         return new TlsSettings(
                 flags.path("cert-file"),
@@ -75,7 +82,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                 /* demandsCertificate= */ authorities != null,
                 /* allowedNames= */ List.of(), // empty accepts all
                 /* allowedHosts= */ List.of(),
-                /* matchesAddress= */ false,
+                /* checksAddress= */ false,
                 /* isForPeers= */ false,
                 flags.isOn("auto-tls"),
                 flags.number("self-signed-cert-validity"),
@@ -84,7 +91,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                 flags.texts("listen-cipher-suites"));
     }
 
-    private static @Nullable TlsFiles ofCluster(ParsedFlags flags) throws TlsException {
+    private static @Nullable TlsFiles clusterTlsFiles(ParsedFlags flags) throws TlsException {
         String certificate = flags.text("cert");
         String key = flags.text("key");
         String authorities = flags.text("cacert");
@@ -109,9 +116,9 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
      */
     private static void requireNoCommonName(String certificate) throws TlsException {
         try {
-            X509Certificate shown =
+            X509Certificate leaf =
                     PemKeys.certificates(CredentialFiles.read(Path.of(certificate))).getFirst();
-            String name = CertificateNames.of(shown).common();
+            String name = CertificateNames.of(leaf).commonName();
             if (!name.isEmpty()) {
                 throw new TlsException(
                         "cert has non empty Common Name (%s): %s".formatted(name, certificate));

@@ -3,7 +3,7 @@ package dev.plinth.proxy;
 import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.process.LogSetup;
 import dev.plinth.server.boot.process.SystemdNotifier;
@@ -21,13 +21,13 @@ import java.util.List;
 public final class ProxyTool {
     private ProxyTool() {}
 
-    public static void main(String[] decoded) {
+    public static void main(String[] arguments) {
         JdkSettings.apply();
         Log log = new Log(SinkLoggerFinder.processSink(), /* name= */ "");
         SinkLoggerFinder.adoptJavaUtilLogging(/* isDebug= */ false);
         LogSetup.writeInBackground(SinkLoggerFinder.processSink());
         Runtime.getRuntime().addShutdownHook(new Thread(log::drain, "last lines"));
-        List<String> words = ProcessWords.of(decoded);
+        List<String> words = RawProcessInput.arguments(arguments);
         ProxyContext context =
                 new ProxyContext(
                         Console.ofProcess(),
@@ -48,7 +48,7 @@ public final class ProxyTool {
                                 new GrpcProxyCommand(context).command());
         // etcd prints errors in the arguments twice.
         return new CommandLine(root, context.console(), /* repeatsErrors= */ true)
-                .execute(context.words());
+                .execute(context.arguments());
     }
 
     private static void enableDebugLog() {
@@ -58,7 +58,8 @@ public final class ProxyTool {
 
     private static void notifySystemd(Log log) {
         try (SocketLoops sockets = SocketLoops.open(/* loops= */ 1)) {
-            SystemdNotifier.ready(System.getenv().getOrDefault("NOTIFY_SOCKET", ""), sockets, log);
+            SystemdNotifier.notifyReady(
+                    System.getenv().getOrDefault("NOTIFY_SOCKET", ""), sockets, log);
         }
     }
 }

@@ -25,18 +25,18 @@ final class ReadOrder {
      * Returns the highest revision of all responses so far. The response to a request that is sent
      * now must have at least this revision.
      */
-    long floor() {
+    long revisionFloor() {
         return newestRevision.get();
     }
 
     /**
      * Notes the revision of a response, and checks whether the response is too old.
      *
-     * @param floor the value of {@link #floor} when the request was sent
+     * @param floor the value of {@link #revisionFloor} when the request was sent
      * @return the linearizable request to send instead, or null if the client may get the response
      */
     @SuppressWarnings("unchecked") // each case returns its own type
-    <Q> @Nullable Q instead(Q request, Object response, long floor) {
+    <Q> @Nullable Q retryRequestIfStale(Q request, Object response, long floor) {
         if (!isOn) {
             return null;
         }

@@ -20,22 +20,21 @@ import java.util.function.UnaryOperator;
 final class Relay<Q, A> implements ServerCallHandler<Q, A> {
     private final Channel cluster;
     private final MethodDescriptor<Q, A> method;
-    private final UnaryOperator<Q> requests;
-    private final UnaryOperator<A> responses;
+    private final UnaryOperator<Q> convertRequest;
+    private final UnaryOperator<A> convertResponse;
 
     /**
-     * @param requests converts requests; a {@link StatusRuntimeException} rejects the call
-     * @param responses converts responses
+     * @param convertRequest may throw a {@link StatusRuntimeException} to reject the call
      */
     Relay(
             Channel cluster,
             MethodDescriptor<Q, A> method,
-            UnaryOperator<Q> requests,
-            UnaryOperator<A> responses) {
+            UnaryOperator<Q> convertRequest,
+            UnaryOperator<A> convertResponse) {
         this.cluster = cluster;
         this.method = method;
-        this.requests = requests;
-        this.responses = responses;
+        this.convertRequest = convertRequest;
+        this.convertResponse = convertResponse;
     }
 
     @Override
@@ -65,7 +64,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
             this.requestFromSender = requestFromSender;
         }
 
-        synchronized void passedOn() {
+        synchronized void onMessageForwarded() {
             if (receiverHasRoom.getAsBoolean()) {
                 requestFromSender.accept(1);
             } else {
@@ -73,7 +72,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
             }
         }
 
-        synchronized void ready() {
+        synchronized void onReceiverReady() {
             if (isHeldBack) {
                 isHeldBack = false;
                 requestFromSender.accept(1);
@@ -95,16 +94,16 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
 
         @Override
         public void onMessage(Q message) {
-            Q changed;
+            Q converted;
             try {
-                changed = requests.apply(message);
+                converted = convertRequest.apply(message);
             } catch (StatusRuntimeException e) {
                 isRefused = true;
                 server.cancel("refused by the proxy", e);
                 return;
             }
-            server.sendMessage(changed);
-            toCluster.passedOn();
+            server.sendMessage(converted);
+            toCluster.onMessageForwarded();
         }
 
         @Override
@@ -121,7 +120,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
 
         @Override
         public void onReady() {
-            toClient.ready();
+            toClient.onReceiverReady();
         }
     }
 
@@ -143,13 +142,13 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
 
         @Override
         public void onMessage(A message) {
-            client.sendMessage(responses.apply(message));
-            toClient.passedOn();
+            client.sendMessage(convertResponse.apply(message));
+            toClient.onMessageForwarded();
         }
 
         @Override
         public void onReady() {
-            toCluster.ready();
+            toCluster.onReceiverReady();
         }
 
         @Override

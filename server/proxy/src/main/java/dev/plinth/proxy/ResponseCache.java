@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  * delete or transaction that went through this proxy. Each user has separate responses, because
  * permissions differ. Thread-safe.
  *
- * <p>A read's response may arrive after that of a later write. Its revision shows this, and it is
- * then not cached. A write of one key costs one look-up, and a comparison with each cached range.
+ * <p>A read's response may arrive after the response to a later write. It then has a lower revision
+ * than that write, and is not cached. Invalidating one key costs one look-up, and a comparison with
+ * each cached range.
  */
 final class ResponseCache {
     /** The limit for the number of responses, as in etcd's proxy. */
@@ -40,9 +41,9 @@ final class ResponseCache {
      * marked as serializable, so that the response to a linearizable read also serves later
      * serializable ones.
      */
-    private record Question(String token, RangeRequest request) {
-        static Question of(String token, RangeRequest request) {
-            return new Question(token, request.toBuilder().setSerializable(true).build());
+    private record CacheKey(String token, RangeRequest request) {
+        static CacheKey of(String token, RangeRequest request) {
+            return new CacheKey(token, request.toBuilder().setSerializable(true).build());
         }
 
         boolean readsOneKey() {
@@ -57,17 +58,17 @@ final class ResponseCache {
     private final ProxyMetrics metrics;
 
     /** The cached responses, the least recently used first. */
-    private final Map<Question, RangeResponse> responses =
+    private final Map<CacheKey, RangeResponse> responses =
             new LinkedHashMap<>(64, 0.75f, /* accessOrder= */ true);
 
     /**
      * The cached reads of single keys that a write can make outdated. That excludes reads at a
      * given revision.
      */
-    private final Map<ByteString, Set<Question>> keyReadsByKey = new HashMap<>();
+    private final Map<ByteString, Set<CacheKey>> keyReadsByKey = new HashMap<>();
 
     /** The cached reads of ranges that a write can make outdated. */
-    private final Set<Question> rangeReads = new HashSet<>();
+    private final Set<CacheKey> rangeReads = new HashSet<>();
 
     private long bytes;
 
@@ -87,13 +88,13 @@ final class ResponseCache {
      * @throws io.grpc.StatusRuntimeException if the revision is known to be compacted
      */
     synchronized @Nullable RangeResponse get(String token, RangeRequest request) {
-        Question question = Question.of(token, request);
+        CacheKey cacheKey = CacheKey.of(token, request);
         if (request.getRevision() > 0 && request.getRevision() < compactedRevision) {
-            remove(question);
+            remove(cacheKey);
             metrics.hits().add(1);
             throw EtcdError.COMPACTED.status().asRuntimeException();
         }
-        RangeResponse response = responses.get(question);
+        RangeResponse response = responses.get(cacheKey);
         (response == null ? metrics.misses() : metrics.hits()).add(1);
         return response;
     }
@@ -103,43 +104,43 @@ final class ResponseCache {
      * reads without a revision are no longer cached.
      */
     synchronized void add(String token, RangeRequest request, RangeResponse response) {
-        Question question = Question.of(token, request);
+        CacheKey cacheKey = CacheKey.of(token, request);
         boolean isOld =
                 request.getRevision() <= compactedRevision
-                        || (question.readsCurrentRevision()
+                        || (cacheKey.readsCurrentRevision()
                                 && response.getHeader().getRevision() < writtenRevision);
         if (isOld || response.getSerializedSize() > BYTES_MAX) {
             return;
         }
-        remove(question);
-        responses.put(question, response);
+        remove(cacheKey);
+        responses.put(cacheKey, response);
         bytes += response.getSerializedSize();
-        if (question.readsCurrentRevision()) {
-            if (question.readsOneKey()) {
-                keyReadsByKey.computeIfAbsent(request.getKey(), _ -> new HashSet<>()).add(question);
+        if (cacheKey.readsCurrentRevision()) {
+            if (cacheKey.readsOneKey()) {
+                keyReadsByKey.computeIfAbsent(request.getKey(), _ -> new HashSet<>()).add(cacheKey);
             } else {
-                rangeReads.add(question);
+                rangeReads.add(cacheKey);
             }
         }
-        metrics.cached().set(responses.size());
+        metrics.cachedResponses().set(responses.size());
         while (responses.size() > RESPONSES_MAX || bytes > BYTES_MAX) {
             remove(responses.keySet().iterator().next());
         }
     }
 
-    private void remove(Question question) {
-        RangeResponse response = responses.remove(question);
+    private void remove(CacheKey cacheKey) {
+        RangeResponse response = responses.remove(cacheKey);
         if (response == null) {
             return;
         }
         bytes -= response.getSerializedSize();
-        metrics.cached().set(responses.size());
-        if (!rangeReads.remove(question)) {
+        metrics.cachedResponses().set(responses.size());
+        if (!rangeReads.remove(cacheKey)) {
             keyReadsByKey.computeIfPresent(
-                    question.request().getKey(),
-                    (_, questions) -> {
-                        questions.remove(question);
-                        return questions.isEmpty() ? null : questions;
+                    cacheKey.request().getKey(),
+                    (_, reads) -> {
+                        reads.remove(cacheKey);
+                        return reads.isEmpty() ? null : reads;
                     });
         }
     }
@@ -149,28 +150,29 @@ final class ResponseCache {
      *
      * @param revision of the write; 0 if unknown
      */
-    synchronized void written(ByteString key, ByteString rangeEnd, long revision) {
+    synchronized void invalidate(ByteString key, ByteString rangeEnd, long revision) {
         writtenRevision = Math.max(writtenRevision, revision);
         if (rangeEnd.isEmpty()) {
             List.copyOf(keyReadsByKey.getOrDefault(key, Set.of())).forEach(this::remove);
         } else {
-            for (ByteString cachedKey : List.copyOf(keyReadsByKey.keySet())) {
-                if (overlap(cachedKey, ByteString.EMPTY, key, rangeEnd)) {
-                    List.copyOf(keyReadsByKey.getOrDefault(cachedKey, Set.of()))
+            for (ByteString readKey : List.copyOf(keyReadsByKey.keySet())) {
+                if (overlap(readKey, ByteString.EMPTY, key, rangeEnd)) {
+                    List.copyOf(keyReadsByKey.getOrDefault(readKey, Set.of()))
                             .forEach(this::remove);
                 }
             }
         }
-        for (Question question : List.copyOf(rangeReads)) {
-            RangeRequest range = question.request();
+        for (CacheKey cacheKey : List.copyOf(rangeReads)) {
+            RangeRequest range = cacheKey.request();
             if (overlap(range.getKey(), range.getRangeEnd(), key, rangeEnd)) {
-                remove(question);
+                remove(cacheKey);
             }
         }
     }
 
-    private static boolean overlap(ByteString from, ByteString to, ByteString key, ByteString end) {
-        return isIn(from, key, end) || isIn(key, from, to);
+    private static boolean overlap(
+            ByteString startA, ByteString endA, ByteString startB, ByteString endB) {
+        return isIn(startA, startB, endB) || isIn(startB, startA, endA);
     }
 
     /** Whether a key is in a range. An empty end means that the range is a single key. */
@@ -181,7 +183,7 @@ final class ResponseCache {
                         && (to.equals(KeyBytes.ZERO) || ORDER.compare(key, to) < 0);
     }
 
-    synchronized void compacted(long revision) {
+    synchronized void recordCompaction(long revision) {
         compactedRevision = Math.max(compactedRevision, revision);
     }
 
@@ -191,6 +193,6 @@ final class ResponseCache {
         keyReadsByKey.clear();
         rangeReads.clear();
         bytes = 0;
-        metrics.cached().set(0);
+        metrics.cachedResponses().set(0);
     }
 }

@@ -5,7 +5,7 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.server.boot.discovery.DiscoveryException;
-import dev.plinth.server.boot.discovery.SrvClients;
+import dev.plinth.server.boot.discovery.SrvEndpointFinder;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Endpoint;
@@ -22,12 +22,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Finds servers through DNS for {@code --discovery-srv}. As in etcd, a server counts if its record
- * says that it uses TLS and if it accepts a connection. Its certificate is only checked later, by
- * the clients. With {@code --insecure-discovery}, all listed servers count.
+ * Finds servers through DNS for {@code --discovery-srv}. As in etcd, a server is usable if its SRV
+ * record says that it uses TLS and if it accepts a connection. Its certificate is only checked
+ * later, by the clients. With {@code --insecure-discovery}, all listed servers are used.
  */
 final class ServerDiscovery {
-    private static final int DIAL_MILLIS = 5_000;
+    private static final int DIAL_TIMEOUT_MILLIS = 5_000;
 
     private final ProxyContext context;
     private final Log log;
@@ -53,20 +53,22 @@ final class ServerDiscovery {
      * Finds the servers. Returns an empty list if there is no {@code --discovery-srv}, or if no
      * server is usable.
      *
-     * @param authorities path of the file with the trusted certificate authorities, or empty. If
-     *     its certificates cannot be read, no server passes the validation
+     * @param caFile path of the file with the trusted certificate authorities, or empty. If its
+     *     certificates cannot be read, no server passes the validation
      * @throws ToolFailure if DNS has no records
      */
-    List<SrvClients.Server> find(ParsedFlags flags, String authorities) throws ToolFailure {
+    List<SrvEndpointFinder.Server> find(ParsedFlags flags, String caFile) throws ToolFailure {
         String domain = flags.text("discovery-srv");
         if (domain.isEmpty()) {
             return List.of();
         }
-        List<SrvClients.Server> found;
+        List<SrvEndpointFinder.Server> found;
         try {
-            found = new SrvClients(context.names()).find(domain, flags.text("discovery-srv-name"));
+            found =
+                    new SrvEndpointFinder(context.nameService())
+                            .find(domain, flags.text("discovery-srv-name"));
         } catch (DiscoveryException e) {
-            throw context.failed(String.valueOf(e.getMessage()));
+            throw context.failOnStderr(String.valueOf(e.getMessage()));
         }
         logServers("discovered cluster from SRV", domain, found);
         if (flags.isOn("insecure-discovery")) {
@@ -74,7 +76,7 @@ final class ServerDiscovery {
         }
         logServers("validating discovered SRV endpoints", domain, found);
         List<String> refusals = new ArrayList<>();
-        List<SrvClients.Server> usable = usable(found, authorities, refusals);
+        List<SrvEndpointFinder.Server> usable = filterUsable(found, caFile, refusals);
         if (refusals.isEmpty()) {
             logServers("using validated discovered SRV endpoints", domain, usable);
         } else {
@@ -94,30 +96,30 @@ final class ServerDiscovery {
      * Returns the servers that use TLS and accept a connection. Adds the reason for each rejection
      * to {@code refusals}.
      */
-    private static List<SrvClients.Server> usable(
-            List<SrvClients.Server> found, String authorities, List<String> refusals) {
-        if (!authorities.isEmpty()) {
+    private static List<SrvEndpointFinder.Server> filterUsable(
+            List<SrvEndpointFinder.Server> found, String caFile, List<String> refusals) {
+        if (!caFile.isEmpty()) {
             try {
-                var _ = PemKeys.certificates(CredentialFiles.read(Path.of(authorities)));
+                var _ = PemKeys.certificates(CredentialFiles.read(Path.of(caFile)));
             } catch (IOException | PemException e) {
-                refusals.add("cannot read authorities " + authorities + ": " + e.getMessage());
+                refusals.add("cannot read authorities " + caFile + ": " + e.getMessage());
                 return List.of();
             }
         }
-        List<SrvClients.Server> usable = new ArrayList<>();
+        List<SrvEndpointFinder.Server> usable = new ArrayList<>();
         // etcd ignores variables such as HTTPS_PROXY for this check.
         Connector connector =
                 new Connector(
                         RouteResolver.DIRECT,
-                        Sockets.ofSelector(DIAL_MILLIS),
-                        /* onBypass= */ null);
+                        Sockets.forNio(DIAL_TIMEOUT_MILLIS),
+                        /* onProxyBypass= */ null);
         try (EventLoops loops = EventLoops.selector()) {
-            for (SrvClients.Server server : found) {
+            for (SrvEndpointFinder.Server server : found) {
                 if (!server.scheme().equals("https")) {
                     refusals.add("\"" + server.url() + "\" is insecure");
                     continue;
                 }
-                Endpoint address = new Remote(server.target()).endpoint();
+                Endpoint address = new RemoteServer(server.target()).endpoint();
                 Future<Channel> attempt =
                         connector.connect(
                                 address, /* isSecure= */ true, loops.group().next(), _ -> {});
@@ -134,11 +136,11 @@ final class ServerDiscovery {
         return usable;
     }
 
-    private void logServers(String message, String domain, List<SrvClients.Server> servers) {
+    private void logServers(String message, String domain, List<SrvEndpointFinder.Server> servers) {
         log.info(message, "srv-server", domain, "endpoints", urls(servers));
     }
 
-    private static List<String> urls(List<SrvClients.Server> servers) {
-        return servers.stream().map(SrvClients.Server::url).toList();
+    private static List<String> urls(List<SrvEndpointFinder.Server> servers) {
+        return servers.stream().map(SrvEndpointFinder.Server::url).toList();
     }
 }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * events from it. Call its methods only with the lock of {@link WatchProxy}.
  */
 final class SharedWatch {
-    private final WatchCreateRequest interest;
+    private final WatchCreateRequest sharingKey;
     private final Set<ClientWatch> receivers = new LinkedHashSet<>();
     private @Nullable WatchUpstream upstream;
     private long id;
@@ -22,32 +22,29 @@ final class SharedWatch {
     /**
      * Whether the watch has caught up with the store once, and so gets new events as they happen.
      */
-    private boolean isCurrent;
+    private boolean hasCaughtUp;
 
     private boolean isCreated;
 
     private long createdAtRevision;
 
-    /**
-     * How many of the next progress responses may answer requests that were sent before this watch
-     * was requested.
-     */
-    private int olderProgressResponses;
+    /** How many progress requests were sent before this watch, and may still get a response. */
+    private int earlierProgressRequests;
 
     /**
-     * @param interest a result of {@link #interestOf}
+     * @param sharingKey a result of {@link #sharingKeyOf}
      */
-    SharedWatch(WatchCreateRequest interest) {
-        this.interest = interest;
+    SharedWatch(WatchCreateRequest sharingKey) {
+        this.sharingKey = sharingKey;
     }
 
     /**
-     * Returns the part of a request that must be equal for two watches to be shared. It always asks
-     * for progress notifications, which {@link ClientWatch} passes on only to clients that want
-     * them. If it asks for previous values, it also allows fragments, since a member may lack the
-     * memory for a whole revision.
+     * Returns the part of a request that must be equal for two watches to be shared. The result
+     * always asks for progress notifications, which {@link ClientWatch} passes on only to clients
+     * that want them. If the request asks for {@code prev_kv}, the result also allows fragments,
+     * since a member may lack the memory for a whole revision.
      */
-    static WatchCreateRequest interestOf(WatchCreateRequest request) {
+    static WatchCreateRequest sharingKeyOf(WatchCreateRequest request) {
         return request.toBuilder()
                 .clearWatchId()
                 .clearStartRevision()
@@ -56,8 +53,8 @@ final class SharedWatch {
                 .build();
     }
 
-    WatchCreateRequest interest() {
-        return interest;
+    WatchCreateRequest sharingKey() {
+        return sharingKey;
     }
 
     /**
@@ -65,31 +62,31 @@ final class SharedWatch {
      *
      * @param openProgressRequests progress requests on that stream that have no response yet
      */
-    void placeOn(WatchUpstream newUpstream, long newId, int openProgressRequests) {
+    void assignTo(WatchUpstream newUpstream, long newId, int openProgressRequests) {
         upstream = newUpstream;
         id = newId;
-        olderProgressResponses = openProgressRequests;
+        earlierProgressRequests = openProgressRequests;
     }
 
     /** Notes that the member has created the watch at this revision of its store. */
-    void created(long storeRevision) {
+    void markCreated(long storeRevision) {
         isCreated = true;
         createdAtRevision = storeRevision;
     }
 
     /**
-     * Whether a response to a progress request also holds for this watch. It does not if the member
-     * may have sent it before it created the watch, because the watch may still have older events
-     * to come. This method counts such responses, so call it exactly once for each response.
+     * Returns whether a response to a progress request applies to this watch. It does not if the
+     * member may have sent it before creating the watch, because older events may still come. This
+     * method counts such responses, so call it exactly once for each response.
      */
-    boolean isCoveredByProgress(long storeRevision) {
+    boolean acceptProgressResponse(long storeRevision) {
         if (isCreated
-                && (isCurrent
-                        || olderProgressResponses == 0
+                && (hasCaughtUp
+                        || earlierProgressRequests == 0
                         || storeRevision > createdAtRevision)) {
             return true;
         }
-        olderProgressResponses = Math.max(0, olderProgressResponses - 1);
+        earlierProgressRequests = Math.max(0, earlierProgressRequests - 1);
         return false;
     }
 
@@ -113,12 +110,12 @@ final class SharedWatch {
     /**
      * Notes how far the cluster has sent this watch's events.
      *
-     * @param newNext the first revision whose events may follow
+     * @param newNextRevision the first revision whose events may follow
      * @param storeRevision the member's revision when it sent the response
      */
-    void advance(long newNext, long storeRevision) {
-        nextRevision = Math.max(nextRevision, newNext);
-        isCurrent |= nextRevision > storeRevision;
+    void advance(long newNextRevision, long storeRevision) {
+        nextRevision = Math.max(nextRevision, newNextRevision);
+        hasCaughtUp |= nextRevision > storeRevision;
     }
 
     /**
@@ -126,9 +123,9 @@ final class SharedWatch {
      * waiting until this watch has caught up. A paced watch, which is read at the speed of its one
      * slow client, takes no other clients.
      */
-    boolean canTake(SharedWatch newer) {
-        return isCurrent
+    boolean canTakeClientsOf(SharedWatch newer) {
+        return hasCaughtUp
                 && !upstream().isPaced()
-                && newer.receivers.stream().allMatch(watch -> nextRevision <= watch.next());
+                && newer.receivers.stream().allMatch(watch -> nextRevision <= watch.nextRevision());
     }
 }

@@ -55,8 +55,8 @@ final class TcpForwarder implements AutoCloseable {
         this.connector =
                 new Connector(
                         RouteResolver.DIRECT,
-                        Sockets.ofSelector((int) dialTimeout.toMillis()),
-                        /* onBypass= */ null);
+                        Sockets.forNio((int) dialTimeout.toMillis()),
+                        /* onProxyBypass= */ null);
         this.listener = listener;
         this.remotes = remotes;
         this.retryDelay = retryDelay;
@@ -68,7 +68,7 @@ final class TcpForwarder implements AutoCloseable {
         log.info(
                 "ready to proxy client requests",
                 "endpoints",
-                remotes.all().stream().map(Remote::address).toList());
+                remotes.all().stream().map(RemoteServer::address).toList());
         var _ = Thread.ofVirtual().name("gateway-retry").start(this::retryFailedUntilClosed);
         try {
             while (true) {
@@ -85,19 +85,23 @@ final class TcpForwarder implements AutoCloseable {
 
     /** Connects the client to the first server that can be reached. */
     private void forward(NioSocketChannel client) {
-        Remote remote = client.isOpen() ? remotes.next() : null;
+        RemoteServer remote = client.isOpen() ? remotes.next() : null;
         if (remote == null) {
             var _ = client.close();
             return;
         }
-        Sockets.SetUp link =
+        Sockets.Initializer installCopiers =
                 server -> {
                     server.pipeline().addLast(new Copier(client));
                     client.pipeline().addLast(new Copier(server));
                     client.config().setKeepAlive(true).setAutoRead(true);
                 };
         connector
-                .connect(remote.endpoint(), /* isSecure= */ false, client.eventLoop(), link)
+                .connect(
+                        remote.endpoint(),
+                        /* isSecure= */ false,
+                        client.eventLoop(),
+                        installCopiers)
                 .addListener(attempt -> {
                     if (!attempt.isSuccess() && client.isOpen()) {
                         deactivate("deactivated endpoint", remote, attempt.cause());
@@ -106,7 +110,7 @@ final class TcpForwarder implements AutoCloseable {
                 });
     }
 
-    private void deactivate(String message, Remote remote, Throwable cause) {
+    private void deactivate(String message, RemoteServer remote, Throwable cause) {
         remote.setActive(false);
         log.warn(
                 message,
@@ -166,7 +170,8 @@ final class TcpForwarder implements AutoCloseable {
     }
 
     /**
-     * Tries to reach each failed server once, all at a time, so that a silent one delays no other.
+     * Tries to reach each failed server once. The attempts run in parallel, so that an unresponsive
+     * server delays no other.
      */
     void retryFailed() {
         try (ExecutorService attempts = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -176,7 +181,7 @@ final class TcpForwarder implements AutoCloseable {
         }
     }
 
-    private void retry(Remote remote) {
+    private void retry(RemoteServer remote) {
         Future<Channel> attempt =
                 connector
                         .connect(remote.endpoint(), /* isSecure= */ false, loops.next(), _ -> {})

@@ -20,12 +20,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Serves the watches of many clients with few watches of the cluster.
+ * Serves many {@link ClientWatch}es with few {@link SharedWatch}es, which the gRPC proxy opens at
+ * the cluster. The client watches that a shared watch serves are its <em>receivers</em>.
  *
- * <p>Each client's watch first gets a separate watch of the cluster. So the cluster checks the
- * client's permissions, and determines the first revision. As soon as an older watch of the same
- * keys has reached the same position, the client's watch moves there, and the separate one ends. If
- * a client is too slow, its watch moves back to a separate one, which is read at the client's
+ * <p>Each client watch first gets a separate watch at the cluster, so that the cluster checks the
+ * client's permissions and determines the first revision. As soon as an older shared watch of the
+ * same keys has reached the same position, the client watch moves there, and the separate one ends.
+ * If a client is too slow, its watch moves back to a separate one, which is read at the client's
  * speed. If a member fails, all watches resume at another member.
  *
  * <p>The lock of this object guards all state, including that of the classes which it uses.
@@ -46,17 +47,17 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private static final long NO_ID = -1;
 
     /**
-     * Watches with an equal group can share a watch of the cluster. {@code interest} is their
-     * request without its id and start revision.
+     * Identifies a group of watches that may be merged. {@code sharingKey} is their request without
+     * its id and start revision.
      */
-    private record Group(WatchCreateRequest interest, boolean requiresLeader) {
-        static Group of(SharedWatch watch) {
-            return new Group(watch.interest(), watch.upstream().caller().requiresLeader());
+    private record GroupKey(WatchCreateRequest sharingKey, boolean requiresLeader) {
+        static GroupKey of(SharedWatch watch) {
+            return new GroupKey(watch.sharingKey(), watch.upstream().caller().requiresLeader());
         }
     }
 
     private final Channel cluster;
-    private final KeyNamespace keys;
+    private final KeyNamespace namespace;
     private final ProxyMetrics metrics;
     private final TaskScheduler scheduler;
 
@@ -66,7 +67,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
      */
     private final Map<ClientIdentity, WatchUpstream> upstreams = new HashMap<>();
 
-    private final Map<Group, Set<SharedWatch>> groups = new HashMap<>();
+    private final Map<GroupKey, Set<SharedWatch>> groups = new HashMap<>();
 
     /** The newest header from the cluster, for responses that the proxy itself creates. */
     private ResponseHeader latestHeader = ResponseHeader.getDefaultInstance();
@@ -74,9 +75,13 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     /** The number of streams to the cluster that broke since the last response. */
     private int failures;
 
-    WatchProxy(Channel cluster, KeyNamespace keys, ProxyMetrics metrics, TaskScheduler scheduler) {
+    WatchProxy(
+            Channel cluster,
+            KeyNamespace namespace,
+            ProxyMetrics metrics,
+            TaskScheduler scheduler) {
         this.cluster = cluster;
-        this.keys = keys;
+        this.namespace = namespace;
         this.metrics = metrics;
         this.scheduler = scheduler;
     }
@@ -133,7 +138,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
                 }
             }
             case PROGRESS_REQUEST -> {
-                stream.requestProgress();
+                stream.beginProgressRequest();
                 stream.watches().values().stream()
                         .flatMap(watch -> Stream.ofNullable(watch.source()))
                         .map(SharedWatch::upstream)
@@ -161,7 +166,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         ClientWatch watch = new ClientWatch(stream, id, request);
         stream.watches().put(id, watch);
         stream.creationRequested();
-        watchAlone(watch, upstream(stream.caller()));
+        startSeparateWatch(watch, upstream(stream.caller()));
     }
 
     private void cancel(ClientWatch watch) {
@@ -189,14 +194,15 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     private WatchUpstream upstream(ClientIdentity caller) {
         return upstreams.computeIfAbsent(
-                caller, _ -> new WatchUpstream(cluster, caller, /* isPaced= */ false, keys, this));
+                caller,
+                _ -> new WatchUpstream(cluster, caller, /* isPaced= */ false, namespace, this));
     }
 
     /** Starts a separate watch of the cluster for a client's watch. */
-    private void watchAlone(ClientWatch watch, WatchUpstream upstream) {
-        SharedWatch own = new SharedWatch(watch.interest());
+    private void startSeparateWatch(ClientWatch watch, WatchUpstream upstream) {
+        SharedWatch own = new SharedWatch(watch.sharingKey());
         own.add(watch);
-        upstream.open(own, watch.next());
+        upstream.createWatch(own, watch.nextRevision());
         repeatProgressRequest(watch);
     }
 
@@ -208,7 +214,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         }
     }
 
-    /** Separates a client's watch from the cluster's, which ends if no other client uses it. */
+    /** Removes a client watch from its shared watch, which ends if it has no other receiver. */
     private void detach(ClientWatch watch) {
         SharedWatch source = watch.source();
         if (source == null) {
@@ -226,7 +232,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private void close(SharedWatch watch) {
         leaveGroup(watch);
         WatchUpstream upstream = watch.upstream();
-        upstream.close(watch);
+        upstream.cancelWatch(watch);
         endIfEmpty(upstream);
     }
 
@@ -239,7 +245,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     private void leaveGroup(SharedWatch watch) {
         groups.computeIfPresent(
-                Group.of(watch),
+                GroupKey.of(watch),
                 (_, group) -> {
                     group.remove(watch);
                     return group.isEmpty() ? null : group;
@@ -247,26 +253,26 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     /**
-     * Adds a watch to its group. Then moves its clients to an older watch of the group and closes
-     * it, if they neither miss nor repeat changes there.
+     * Adds a watch to its group. If an older watch of the group can serve this watch's clients
+     * without a gap or a repetition, moves the clients there and closes this watch.
      */
-    private void merge(SharedWatch watch) {
+    private void mergeIntoOlder(SharedWatch watch) {
         Set<SharedWatch> group =
-                groups.computeIfAbsent(Group.of(watch), _ -> new LinkedHashSet<>());
+                groups.computeIfAbsent(GroupKey.of(watch), _ -> new LinkedHashSet<>());
         group.add(watch);
         for (SharedWatch older : group) {
             // The set is in the order of joining, so the remaining watches are newer.
             if (older == watch) {
                 return;
             }
-            if (older.canTake(watch)) {
+            if (older.canTakeClientsOf(watch)) {
                 for (ClientWatch receiver : watch.receivers()) {
                     older.add(receiver);
                     repeatProgressRequest(receiver);
                 }
                 watch.receivers().clear();
-                // The metric counts all receivers of a watch but the first, so it has counted the
-                // others already.
+                // The metric counts the watches of the cluster that sharing saves. This saves one
+                // more.
                 metrics.coalescedWatches().add(1);
                 close(watch);
                 return;
@@ -283,7 +289,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             latestHeader = response.getHeader();
         }
         if (response.getCreated()) {
-            SharedWatch watch = upstream.nextCreated();
+            SharedWatch watch = upstream.pollPendingWatch();
             if (watch != null && !watch.receivers().isEmpty()) {
                 onCreated(watch, response);
             }
@@ -298,7 +304,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         if (upstream.isPaced()) {
             upstream.watches().stream()
                     .flatMap(watch -> watch.receivers().stream())
-                    .forEach(watch -> watch.stream().readNext(upstream));
+                    .forEach(watch -> watch.stream().readUpstreamWhenReady(upstream));
         }
     }
 
@@ -307,19 +313,19 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             onCancelled(watch, response);
             return;
         }
-        watch.created(response.getHeader().getRevision());
+        watch.markCreated(response.getHeader().getRevision());
         for (ClientWatch receiver : List.copyOf(watch.receivers())) {
             if (!receiver.isAnnounced()) {
                 receiver.announce(response);
                 receiver.stream().creationEnded();
             }
-            watch.advance(receiver.next(), response.getHeader().getRevision());
+            watch.advance(receiver.nextRevision(), response.getHeader().getRevision());
             if (receiver.isAbandoned()) {
                 cancel(receiver);
             }
         }
         if (!watch.receivers().isEmpty()) {
-            merge(watch);
+            mergeIntoOlder(watch);
         }
     }
 
@@ -343,19 +349,19 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
                 } else {
                     // The client is too slow, so it gets a stream of its own.
                     detach(receiver);
-                    watchAlone(
+                    startSeparateWatch(
                             receiver,
                             new WatchUpstream(
                                     cluster,
                                     receiver.stream().caller(),
                                     /* isPaced= */ true,
-                                    keys,
+                                    namespace,
                                     this));
                 }
             }
         }
         if (!watch.receivers().isEmpty()) {
-            merge(watch);
+            mergeIntoOlder(watch);
         }
     }
 
@@ -367,8 +373,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         upstream.progressReceived();
         boolean isIncomplete = false;
         for (SharedWatch watch : upstream.watches()) {
-            if (watch.isCoveredByProgress(header.getRevision())) {
-                progressed(watch, header);
+            if (watch.acceptProgressResponse(header.getRevision())) {
+                recordProgress(watch, header);
             } else {
                 isIncomplete |=
                         watch.receivers().stream()
@@ -381,11 +387,11 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     /** Notes that the cluster has sent all events of a watch up to the header's revision. */
-    private static void progressed(SharedWatch watch, ResponseHeader header) {
+    private static void recordProgress(SharedWatch watch, ResponseHeader header) {
         watch.advance(header.getRevision() + 1, header.getRevision());
         for (ClientWatch receiver : watch.receivers()) {
-            receiver.advance(header.getRevision() + 1);
-            receiver.stream().progressed(receiver, header);
+            receiver.advanceTo(header.getRevision() + 1);
+            receiver.stream().onWatchProgress(receiver, header);
         }
     }
 
@@ -401,8 +407,9 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         } else {
             // The member keeps a compacted watch until it is cancelled, and would not respond to
             // progress requests meanwhile.
-            upstream.close(watch);
+            upstream.cancelWatch(watch);
         }
+        // A shared watch with n receivers has saved n - 1 watches at the cluster. Subtract those.
         metrics.coalescedWatches().add(1 - watch.receivers().size());
         for (ClientWatch receiver : watch.receivers()) {
             ClientStream stream = receiver.stream();
@@ -445,8 +452,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             for (ClientWatch receiver : watch.receivers()) {
                 receiver.setSource(null);
                 ClientStream stream = receiver.stream();
-                // The cluster has only rejected the stream's own caller. Clients with other callers
-                // just shared the stream, so they may retry.
+                // The cluster has rejected only the identity that opened the stream. Clients with
+                // other identities just shared the stream, so they may retry.
                 if (canRetry || !stream.caller().equals(upstream.caller())) {
                     scheduler.schedule(pause, () -> resume(receiver));
                 } else {
@@ -469,7 +476,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private synchronized void resume(ClientWatch watch) {
         ClientStream stream = watch.stream();
         if (!stream.isEnded() && stream.watches().get(watch.id()) == watch) {
-            watchAlone(watch, upstream(stream.caller()));
+            startSeparateWatch(watch, upstream(stream.caller()));
         }
     }
 }

@@ -22,9 +22,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stream of watches from the proxy to the cluster. It carries all watches of one caller. Or it is
- * <em>paced</em>: it carries a single watch of a slow client, and is only read as fast as the
- * client accepts events.
+ * A stream of watches from the proxy to the cluster. An ordinary stream carries all watches of one
+ * {@link ClientIdentity}. A <em>paced</em> stream carries a single watch of a slow client, and is
+ * only read as fast as that client accepts events.
  *
  * <p>Call its methods only with the lock of {@link WatchProxy}. The callbacks of {@link Owner} come
  * without it.
@@ -39,7 +39,7 @@ final class WatchUpstream {
 
     private final ClientIdentity caller;
     private final boolean isPaced;
-    private final KeyNamespace keys;
+    private final KeyNamespace namespace;
     private final ClientCall<WatchRequest, WatchResponse> call;
     private final Map<Long, SharedWatch> watches = new HashMap<>();
 
@@ -50,7 +50,7 @@ final class WatchUpstream {
      * Events from fragments whose revision may continue in the next fragment. Only the call's
      * listener uses this list.
      */
-    private final List<Event> unfinished = new ArrayList<>();
+    private final List<Event> heldBackEvents = new ArrayList<>();
 
     private long lastId;
 
@@ -72,11 +72,11 @@ final class WatchUpstream {
             Channel cluster,
             ClientIdentity caller,
             boolean isPaced,
-            KeyNamespace keys,
+            KeyNamespace namespace,
             Owner owner) {
         this.caller = caller;
         this.isPaced = isPaced;
-        this.keys = keys;
+        this.namespace = namespace;
         this.call =
                 caller.newCall(
                         cluster,
@@ -88,7 +88,7 @@ final class WatchUpstream {
                     public void onMessage(WatchResponse response) {
                         WatchResponse whole = wholeRevisions(response);
                         if (whole != null) {
-                            owner.onResponse(WatchUpstream.this, keys.out(whole));
+                            owner.onResponse(WatchUpstream.this, namespace.withoutPrefix(whole));
                         }
                         if (!isPaced || whole == null) {
                             call.request(1);
@@ -106,31 +106,31 @@ final class WatchUpstream {
 
     /**
      * Returns a response with only whole revisions, and keeps the remaining events in {@link
-     * #unfinished}. A client's watch only remembers the next revision that it needs, so it could
-     * not resume in the middle of one. No other events come between the fragments of a response.
-     * Returns null if no revision is complete yet.
+     * #heldBackEvents}. A client's watch only remembers the next revision that it needs, so it
+     * could not resume in the middle of one. No other events come between the fragments of a
+     * response. Returns null if no revision is complete yet.
      */
     private @Nullable WatchResponse wholeRevisions(WatchResponse response) {
         if (response.getEventsCount() == 0) {
             // A member that gives up in the middle of a revision cancels the watch.
-            unfinished.clear();
+            heldBackEvents.clear();
             return response;
         }
-        if (unfinished.isEmpty() && !response.getFragment()) {
+        if (heldBackEvents.isEmpty() && !response.getFragment()) {
             return response;
         }
-        unfinished.addAll(response.getEventsList());
-        int end = unfinished.size();
+        heldBackEvents.addAll(response.getEventsList());
+        int end = heldBackEvents.size();
         if (response.getFragment()) {
-            long last = unfinished.getLast().getKv().getModRevision();
-            if (unfinished.getFirst().getKv().getModRevision() == last) {
+            long lastRevision = heldBackEvents.getLast().getKv().getModRevision();
+            if (heldBackEvents.getFirst().getKv().getModRevision() == lastRevision) {
                 return null;
             }
-            while (unfinished.get(end - 1).getKv().getModRevision() == last) {
+            while (heldBackEvents.get(end - 1).getKv().getModRevision() == lastRevision) {
                 end--;
             }
         }
-        List<Event> complete = unfinished.subList(0, end);
+        List<Event> complete = heldBackEvents.subList(0, end);
         WatchResponse whole =
                 response.toBuilder().clearFragment().clearEvents().addAllEvents(complete).build();
         complete.clear();
@@ -153,21 +153,22 @@ final class WatchUpstream {
     }
 
     /** Creates a watch that starts at a revision; 0 for new events only. */
-    void open(SharedWatch watch, long revision) {
+    void createWatch(SharedWatch watch, long revision) {
         long id = ++lastId;
-        watch.placeOn(this, id, openProgressRequests);
+        watch.assignTo(this, id, openProgressRequests);
         watches.put(id, watch);
         pending.add(watch);
         WatchCreateRequest request =
-                watch.interest().toBuilder().setStartRevision(revision).setWatchId(id).build();
-        call.sendMessage(keys.in(WatchRequest.newBuilder().setCreateRequest(request).build()));
+                watch.sharingKey().toBuilder().setStartRevision(revision).setWatchId(id).build();
+        call.sendMessage(
+                namespace.withPrefix(WatchRequest.newBuilder().setCreateRequest(request).build()));
     }
 
     /**
      * Returns the watch whose creation the cluster has just confirmed, and removes it from the
      * pending ones. The cluster responds in the order of the requests.
      */
-    @Nullable SharedWatch nextCreated() {
+    @Nullable SharedWatch pollPendingWatch() {
         return pending.poll();
     }
 
@@ -184,8 +185,7 @@ final class WatchUpstream {
         watches.remove(watch.id());
     }
 
-    /** Cancels a watch. */
-    void close(SharedWatch watch) {
+    void cancelWatch(SharedWatch watch) {
         if (watches.remove(watch.id()) != null && !isEnded) {
             call.sendMessage(
                     WatchRequest.newBuilder()

@@ -26,13 +26,13 @@ class KeyNamespaceTest {
 
     @Test
     void rangesStayBelowThePrefix() {
-        assertThat(keys.in(read("a", ""))).isEqualTo(read("app/a", ""));
-        assertThat(keys.in(read("a", "c"))).isEqualTo(read("app/a", "app/c"));
-        assertThat(keys.in(read("\0", "\0"))).isEqualTo(read("app/\0", "app0"));
+        assertThat(keys.withPrefix(read("a", ""))).isEqualTo(read("app/a", ""));
+        assertThat(keys.withPrefix(read("a", "c"))).isEqualTo(read("app/a", "app/c"));
+        assertThat(keys.withPrefix(read("\0", "\0"))).isEqualTo(read("app/\0", "app0"));
         ByteString highest = ByteString.copyFrom(new byte[] {(byte) 0xff});
-        assertThat(new KeyNamespace(highest).in(read("a", "\0")).getRangeEnd())
+        assertThat(new KeyNamespace(highest).withPrefix(read("a", "\0")).getRangeEnd())
                 .isEqualTo(bytes("\0"));
-        assertThatThrownBy(() -> keys.in(read("", "\0")))
+        assertThatThrownBy(() -> keys.withPrefix(read("", "\0")))
                 .hasMessageContaining("key is not provided");
     }
 
@@ -48,7 +48,7 @@ class KeyNamespaceTest {
                         .addSuccess(RequestOp.newBuilder().setRequestTxn(inner))
                         .build();
         assertThat(
-                        keys.in(outer)
+                        keys.withPrefix(outer)
                                 .getSuccess(0)
                                 .getRequestTxn()
                                 .getFailure(0)
@@ -63,12 +63,12 @@ class KeyNamespaceTest {
                 RangeResponse.newBuilder()
                         .addKvs(KeyValue.newBuilder().setKey(bytes("app/a")))
                         .build();
-        assertThat(keys.out(response).getKvs(0).getKey()).isEqualTo(bytes("a"));
+        assertThat(keys.withoutPrefix(response).getKvs(0).getKey()).isEqualTo(bytes("a"));
         LeaseTimeToLiveResponse lease =
                 LeaseTimeToLiveResponse.newBuilder()
                         .addKeys(bytes("app/a"))
                         .addKeys(bytes("other"))
                         .build();
-        assertThat(keys.out(lease).getKeysList()).containsExactly(bytes("a"));
+        assertThat(keys.withoutPrefix(lease).getKeysList()).containsExactly(bytes("a"));
     }
 }

@@ -15,18 +15,18 @@ class ProxyDirectoryTest {
 
     @Test
     void entriesHaveTheFormatOfEtcd() {
-        assertThat(ProxyDirectory.entry(PROXY)).isEqualTo(ENTRY);
-        assertThat(ProxyDirectory.read(ENTRY)).contains(PROXY);
+        assertThat(ProxyDirectory.encode(PROXY)).isEqualTo(ENTRY);
+        assertThat(ProxyDirectory.decode(ENTRY)).contains(PROXY);
     }
 
     @Test
     void readsIncompleteEntriesOfOtherPrograms() {
-        assertThat(ProxyDirectory.read("{\"Addr\":\"a:1\",\"Metadata\":null}"))
+        assertThat(ProxyDirectory.decode("{\"Addr\":\"a:1\",\"Metadata\":null}"))
                 .contains(Member.newBuilder().addClientURLs("a:1").build());
-        assertThat(ProxyDirectory.read("{\"Addr\":\"a:1\",\"Metadata\":\"{\"}"))
+        assertThat(ProxyDirectory.decode("{\"Addr\":\"a:1\",\"Metadata\":\"{\"}"))
                 .contains(Member.newBuilder().addClientURLs("a:1").build());
-        assertThat(ProxyDirectory.read("{\"Op\":0}")).isEmpty();
-        assertThat(ProxyDirectory.read("[1]")).isEmpty();
-        assertThat(ProxyDirectory.read("{\"Addr\"")).isEmpty();
+        assertThat(ProxyDirectory.decode("{\"Op\":0}")).isEmpty();
+        assertThat(ProxyDirectory.decode("[1]")).isEmpty();
+        assertThat(ProxyDirectory.decode("{\"Addr\"")).isEmpty();
     }
 }

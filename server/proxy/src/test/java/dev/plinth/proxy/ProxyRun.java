@@ -98,7 +98,7 @@ final class ProxyRun implements NameService {
     }
 
     @Override
-    public List<Target> services(String name) throws IOException {
+    public List<Target> srvRecords(String name) throws IOException {
         List<Target> found = records.get(name);
         if (found == null) {
             throw new IOException("lookup " + name + ": no such host");

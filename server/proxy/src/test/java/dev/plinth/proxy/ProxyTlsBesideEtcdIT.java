@@ -137,7 +137,7 @@ class ProxyTlsBesideEtcdIT {
         String[] place = address.split(":", 2);
         try (SSLSocket socket =
                 (SSLSocket)
-                        ((JdkSslContext) files.forPages().jdkContext())
+                        ((JdkSslContext) files.httpContext().jdkContext())
                                 .context()
                                 .getSocketFactory()
                                 .createSocket(place[0], Integer.parseInt(place[1]))) {

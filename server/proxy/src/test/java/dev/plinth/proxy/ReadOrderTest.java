@@ -32,21 +32,27 @@ class ReadOrderTest {
 
     @Test
     void onlyAReadThatGoesBackIsRepeated() {
-        long before = order.floor();
-        assertThat(order.instead(SERIALIZABLE, at(9), before)).isNull();
-        assertThat(order.instead(SERIALIZABLE, at(8), before)).as("sent at the same time").isNull();
-        assertThat(order.instead(SERIALIZABLE, at(9), order.floor())).isNull();
-        assertThat(order.instead(SERIALIZABLE, at(8), order.floor())).isEqualTo(LINEARIZABLE);
-        assertThat(order.instead(LINEARIZABLE, at(8), order.floor())).isNull();
-        assertThat(new ReadOrder(false).instead(SERIALIZABLE, at(8), 9)).isNull();
+        long before = order.revisionFloor();
+        assertThat(order.retryRequestIfStale(SERIALIZABLE, at(9), before)).isNull();
+        assertThat(order.retryRequestIfStale(SERIALIZABLE, at(8), before))
+                .as("sent at the same time")
+                .isNull();
+        assertThat(order.retryRequestIfStale(SERIALIZABLE, at(9), order.revisionFloor())).isNull();
+        assertThat(order.retryRequestIfStale(SERIALIZABLE, at(8), order.revisionFloor()))
+                .isEqualTo(LINEARIZABLE);
+        assertThat(order.retryRequestIfStale(LINEARIZABLE, at(8), order.revisionFloor())).isNull();
+        assertThat(new ReadOrder(false).retryRequestIfStale(SERIALIZABLE, at(8), 9)).isNull();
     }
 
     @Test
     void aTransactionThatWritesIsNeverRepeated() {
         TxnResponse old = TxnResponse.getDefaultInstance();
-        assertThat(order.instead(reading(SERIALIZABLE), old, 9)).isEqualTo(reading(LINEARIZABLE));
+        assertThat(order.retryRequestIfStale(reading(SERIALIZABLE), old, 9))
+                .isEqualTo(reading(LINEARIZABLE));
         RequestOp.Builder put = RequestOp.newBuilder().setRequestPut(PutRequest.newBuilder());
-        assertThat(order.instead(reading(SERIALIZABLE).toBuilder().addSuccess(put).build(), old, 9))
+        assertThat(
+                        order.retryRequestIfStale(
+                                reading(SERIALIZABLE).toBuilder().addSuccess(put).build(), old, 9))
                 .isNull();
     }
 }

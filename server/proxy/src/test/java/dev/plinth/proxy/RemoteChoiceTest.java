@@ -13,11 +13,11 @@ import org.junit.jupiter.api.Test;
 class RemoteChoiceTest {
     private static final int DRAWS = 10_000;
 
-    private static Remote remote(String host, int priority, int weight) {
-        return new Remote(new NameService.Target(host, 2379, priority, weight));
+    private static RemoteServer remote(String host, int priority, int weight) {
+        return new RemoteServer(new NameService.Target(host, 2379, priority, weight));
     }
 
-    private static List<String> draw(int times, Remote... remotes) {
+    private static List<String> draw(int times, RemoteServer... remotes) {
         RemoteChoice choice = new RemoteChoice(List.of(remotes), new Random(7));
         List<String> drawn = new ArrayList<>();
         for (int i = 0; i < times; i++) {
@@ -34,7 +34,7 @@ class RemoteChoiceTest {
 
     @Test
     void nextServerTakesTheTurnOfAFailedOne() {
-        Remote failed = remote("b", 0, 0);
+        RemoteServer failed = remote("b", 0, 0);
         failed.setActive(false);
         assertThat(draw(4, remote("a", 0, 0), failed, remote("c", 0, 0)))
                 .containsExactly("a", "c", "a", "c");
@@ -42,8 +42,8 @@ class RemoteChoiceTest {
 
     @Test
     void choosesTheLowestPriorityAmongActiveServers() {
-        Remote first = remote("a", 1, 0);
-        Remote second = remote("b", 2, 5);
+        RemoteServer first = remote("a", 1, 0);
+        RemoteServer second = remote("b", 2, 5);
         assertThat(draw(3, second, first)).containsOnly("a");
         first.setActive(false);
         assertThat(draw(3, second, first)).containsOnly("b");

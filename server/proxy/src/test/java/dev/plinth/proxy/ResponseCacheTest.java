@@ -37,18 +37,18 @@ class ResponseCacheTest {
         cache.add("", read("a", "c"), at(5));
         cache.add("", read("b", "\0"), at(5));
         cache.add("", read("c", ""), at(5));
-        cache.written(bytes("b"), ByteString.EMPTY, 6);
+        cache.invalidate(bytes("b"), ByteString.EMPTY, 6);
         assertThat(holds("b", "")).isFalse();
         assertThat(holds("a", "c")).isFalse();
         assertThat(holds("b", "\0")).isFalse();
         assertThat(holds("c", "")).isTrue();
-        cache.written(bytes("a"), bytes("\0"), 7);
+        cache.invalidate(bytes("a"), bytes("\0"), 7);
         assertThat(holds("c", "")).isFalse();
     }
 
     @Test
     void answerOlderThanTheLastWriteIsNotCached() {
-        cache.written(bytes("a"), ByteString.EMPTY, 6);
+        cache.invalidate(bytes("a"), ByteString.EMPTY, 6);
         cache.add("", read("a", ""), at(5));
         assertThat(holds("a", "")).isFalse();
         cache.add("", read("a", ""), at(6));
@@ -68,9 +68,9 @@ class ResponseCacheTest {
     void readsOfCompactedRevisionsFail() {
         RangeRequest old = read("a", "").toBuilder().setRevision(3).build();
         cache.add("", old, at(5));
-        cache.written(bytes("a"), ByteString.EMPTY, 6);
+        cache.invalidate(bytes("a"), ByteString.EMPTY, 6);
         assertThat(cache.get("", old)).isNotNull();
-        cache.compacted(4);
+        cache.recordCompaction(4);
         assertThatThrownBy(() -> cache.get("", old))
                 .hasMessageContaining("required revision has been compacted");
     }

@@ -52,8 +52,9 @@ class TcpForwarderTest {
         }
     }
 
-    private static Remote remote(ServerSocket server, int priority) {
-        return new Remote(new NameService.Target("127.0.0.1", server.getLocalPort(), priority, 0));
+    private static RemoteServer remote(ServerSocket server, int priority) {
+        return new RemoteServer(
+                new NameService.Target("127.0.0.1", server.getLocalPort(), priority, 0));
     }
 
     private void serve() {

@@ -19,10 +19,10 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     private static final double LABEL_DISTANCE = 12.5;
 
     /** A factor that makes comparisons tolerate the rounding errors of fractions. */
-    private static final double SLACK = 1 + 1e-9;
+    private static final double TOLERANCE = 1 + 1e-9;
 
     /** The ticks of a logarithmic axis are at these multiples of each power of ten. */
-    private static final double[] STEPS = {1, 2, 5};
+    private static final double[] TICK_MULTIPLIERS = {1, 2, 5};
 
     /** Creates a linear axis across the whole image. One percent stays free on each side. */
     public static Axis linear(double low, double high) {
@@ -37,7 +37,7 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     /** Creates a linear axis from zero to the first tick that is not below {@code high}. */
     public static Axis fromZero(double high) {
         Axis exact = linear(0, high);
-        return linear(0, Math.ceil(exact.high / exact.step() / SLACK) * exact.step());
+        return linear(0, Math.ceil(exact.high / exact.step() / TOLERANCE) * exact.step());
     }
 
     /**
@@ -54,7 +54,7 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     }
 
     /** Returns an axis for the same values that is drawn from {@code first} to {@code last}. */
-    public Axis onto(double first, double last) {
+    public Axis drawnBetween(double first, double last) {
         return new Axis(low, high, isLogarithmic, first, last);
     }
 
@@ -65,11 +65,11 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     }
 
     private static double roundDown(double value) {
-        return roundNumbers(value).filter(each -> each <= value * SLACK).max().orElse(value);
+        return roundNumbers(value).filter(each -> each <= value * TOLERANCE).max().orElse(value);
     }
 
     private static double roundUp(double value) {
-        return roundNumbers(value).filter(each -> each * SLACK >= value).min().orElse(value);
+        return roundNumbers(value).filter(each -> each * TOLERANCE >= value).min().orElse(value);
     }
 
     /**
@@ -81,7 +81,7 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     }
 
     /** How far along the axis a value is, from 0 to 1. Values outside it are at its ends. */
-    public double share(double value) {
+    public double fractionOf(double value) {
         double inside = Math.clamp(value, low, high);
         return isLogarithmic
                 ? Math.log(inside / low) / Math.log(high / low)
@@ -89,8 +89,8 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     }
 
     /** Returns the position of a value in the image. */
-    public double at(double value) {
-        return from + (to - from) * share(value);
+    public double positionOf(double value) {
+        return from + (to - from) * fractionOf(value);
     }
 
     /**
@@ -100,28 +100,28 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     public List<Double> ticks() {
         List<Double> ticks = new ArrayList<>();
         if (isLogarithmic) {
-            int steps = high / low <= 150 ? STEPS.length : 1;
+            int ticksPerDecade = high / low <= 150 ? TICK_MULTIPLIERS.length : 1;
             for (int power = (int) Math.floor(Math.log10(low));
                     power <= Math.log10(high);
                     power++) {
-                for (int i = 0; i < steps; i++) {
-                    ticks.add(STEPS[i] * Math.pow(10, power));
+                for (int i = 0; i < ticksPerDecade; i++) {
+                    ticks.add(TICK_MULTIPLIERS[i] * Math.pow(10, power));
                 }
             }
         } else {
-            for (long i = (long) Math.floor(low / step()); i * step() <= high * SLACK; i++) {
+            for (long i = (long) Math.floor(low / step()); i * step() <= high * TOLERANCE; i++) {
                 ticks.add(i * step());
             }
         }
-        ticks.removeIf(tick -> tick * SLACK < low || tick > high * SLACK);
+        ticks.removeIf(tick -> tick * TOLERANCE < low || tick > high * TOLERANCE);
         return ticks;
     }
 
     /** Draws a horizontal axis: a vertical line at each tick, with labels below. */
-    public void drawAcross(Svg svg, int top, int bottom, DoubleFunction<String> label) {
+    public void drawHorizontal(Svg svg, int top, int bottom, DoubleFunction<String> label) {
         double lastLabelX = -LABEL_DISTANCE;
         for (double tick : ticks()) {
-            double x = at(tick);
+            double x = positionOf(tick);
             svg.line(x, top, x, bottom, "grid");
             if (x - lastLabelX >= LABEL_DISTANCE) {
                 svg.label(x, bottom + 16, label.apply(tick));
@@ -131,9 +131,10 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
     }
 
     /** Draws a vertical axis: a horizontal line at each tick, with its label above. */
-    void drawUp(Svg svg, DoubleFunction<String> label) {
+    void drawVertical(Svg svg, DoubleFunction<String> label) {
         for (double tick : ticks()) {
-            svg.line(0, at(tick), 100, at(tick), "grid").label(0, at(tick) - 3, label.apply(tick));
+            svg.line(0, positionOf(tick), 100, positionOf(tick), "grid")
+                    .label(0, positionOf(tick) - 3, label.apply(tick));
         }
     }
 }

@@ -45,19 +45,24 @@ public final class LineChart {
                 marks,
                 lines,
                 Axis.fromZero(bounds(lines, Point::y).getMax()),
-                LineChart::number);
+                LineChart::formatNumber);
     }
 
     /** Draws lines on a logarithmic scale. {@code label} formats the values on that scale. */
     public static String logarithmic(
             String title, List<Mark> marks, List<Line> lines, DoubleFunction<String> label) {
         // A logarithmic scale has no zero, so values below 0.0001 count as 0.0001.
-        DoubleSummaryStatistics y = bounds(lines, point -> Math.max(point.y(), 1e-4));
-        return draw(title, marks, lines, Axis.logarithmic(y.getMin() * 0.9, y.getMax()), label);
+        DoubleSummaryStatistics yBounds = bounds(lines, point -> Math.max(point.y(), 1e-4));
+        return draw(
+                title,
+                marks,
+                lines,
+                Axis.logarithmic(yBounds.getMin() * 0.9, yBounds.getMax()),
+                label);
     }
 
     /** Formats a number with as many decimals as it needs, up to four. */
-    public static String number(double value) {
+    public static String formatNumber(double value) {
         return String.format(Locale.ROOT, "%,.4f", value).replaceAll("\\.?0{1,4}$", "");
     }
 
@@ -73,32 +78,32 @@ public final class LineChart {
             String title,
             List<Mark> marks,
             List<Line> lines,
-            Axis values,
+            Axis valueAxis,
             DoubleFunction<String> label) {
-        DoubleSummaryStatistics bounds = bounds(lines, Point::x);
-        Axis x = Axis.linear(bounds.getMin(), bounds.getMax()).onto(LEFT, 99.5);
-        Axis y = values.onto(BOTTOM, TOP);
+        DoubleSummaryStatistics xBounds = bounds(lines, Point::x);
+        Axis xAxis = Axis.linear(xBounds.getMin(), xBounds.getMax()).drawnBetween(LEFT, 99.5);
+        Axis yAxis = valueAxis.drawnBetween(BOTTOM, TOP);
         Svg svg = new Svg(HEIGHT, title);
-        y.drawUp(svg, label);
-        marks.forEach(mark -> svg.label(x.at(mark.x()), BOTTOM + 18, mark.label()));
+        yAxis.drawVertical(svg, label);
+        marks.forEach(mark -> svg.label(xAxis.positionOf(mark.x()), BOTTOM + 18, mark.label()));
         StringBuilder legend = new StringBuilder();
         for (Line line : lines) {
             legend.append(HtmlPage.legend(line.colour(), line.name()));
             line.dots()
                     .forEach(dot ->
                             svg.dot(
-                                    x.at(dot.x()),
-                                    y.at(dot.y()),
+                                    xAxis.positionOf(dot.x()),
+                                    yAxis.positionOf(dot.y()),
                                     /* radius= */ 1.8,
                                     "soft fill " + line.colour()));
             for (int i = 1; i < line.points().size(); i++) {
-                Point a = line.points().get(i - 1);
-                Point b = line.points().get(i);
+                Point from = line.points().get(i - 1);
+                Point to = line.points().get(i);
                 svg.line(
-                        x.at(a.x()),
-                        y.at(a.y()),
-                        x.at(b.x()),
-                        y.at(b.y()),
+                        xAxis.positionOf(from.x()),
+                        yAxis.positionOf(from.y()),
+                        xAxis.positionOf(to.x()),
+                        yAxis.positionOf(to.y()),
                         "stroke " + line.colour());
             }
         }

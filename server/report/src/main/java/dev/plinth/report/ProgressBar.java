@@ -80,11 +80,11 @@ public final class ProgressBar implements AutoCloseable {
         }
     }
 
-    private static String remaining(double doneShare, long passedNanos) {
+    private static String remaining(double doneShare, long elapsedNanos) {
         if (doneShare < 0.01) {
             return "    -- left";
         }
-        long seconds = Math.round(passedNanos / 1e9 * (1 - doneShare) / doneShare);
+        long seconds = Math.round(elapsedNanos / 1e9 * (1 - doneShare) / doneShare);
         return String.format(Locale.ROOT, "%2d:%02d left", seconds / 60, seconds % 60);
     }
 

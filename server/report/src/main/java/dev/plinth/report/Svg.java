@@ -8,7 +8,7 @@ import java.util.Locale;
  * classes; see {@link HtmlPage}.
  */
 public final class Svg {
-    private final StringBuilder text = new StringBuilder();
+    private final StringBuilder markup = new StringBuilder();
 
     /** The height is in pixels. The title is for readers who cannot see the image. */
     public Svg(int height, String title) {
@@ -19,7 +19,7 @@ public final class Svg {
 
     @SuppressWarnings("AnnotateFormatMethod") // This module depends on the JDK alone.
     private Svg add(String format, Object... values) {
-        text.append(String.format(Locale.ROOT, format, values));
+        markup.append(String.format(Locale.ROOT, format, values));
         return this;
     }
 
@@ -44,22 +44,22 @@ public final class Svg {
     }
 
     /**
-     * Adds the text {@code plain}. {@code anchor} says which part of it is at {@code x}: "start",
-     * "middle" or "end".
+     * Adds a text. {@code anchor} says which part of it is at {@code x}: "start", "middle" or
+     * "end".
      */
-    public Svg letters(double x, double y, String anchor, String style, String plain) {
+    public Svg anchoredText(double x, double y, String anchor, String style, String plainText) {
         return add(
                 "<text class=\"%s\" x=\"%.2f%%\" y=\"%.1f\" text-anchor=\"%s\">%s</text>",
-                style, x, y, anchor, HtmlPage.escape(plain));
+                style, x, y, anchor, HtmlPage.escape(plainText));
     }
 
     /** Adds small text, centred unless it is close to an edge. */
-    public Svg label(double x, double y, String plain) {
-        return letters(x, y, x < 6 ? "start" : x > 94 ? "end" : "middle", "tick", plain);
+    public Svg label(double x, double y, String plainText) {
+        return anchoredText(x, y, x < 6 ? "start" : x > 94 ? "end" : "middle", "tick", plainText);
     }
 
     @Override
     public String toString() {
-        return text + "</svg>";
+        return markup + "</svg>";
     }
 }

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletionStage;
  */
 public interface Controls {
     /** Returns the member's current state. Any thread. */
-    LocalState look();
+    LocalState localState();
 
     /** Completes with whether a linearizable read has passed. */
     CompletionStage<Boolean> confirmQuorum();
@@ -26,5 +26,5 @@ public interface Controls {
     DependentGroups dependents();
 
     /** Carries out a step, and completes with a description of the result for the log. */
-    CompletionStage<String> take(Step step);
+    CompletionStage<String> takeStep(Step step);
 }

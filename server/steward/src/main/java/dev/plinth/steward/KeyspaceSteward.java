@@ -9,10 +9,12 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The agent that runs the autopilot's maintenance tasks and the scrub, which reads all files to
- * find damage, for one replica of a keyspace. It has a {@link Steward} of the keyspace's own group,
- * so {@code Safety} judges that group. It asks for turns only while it is at work; otherwise,
- * {@link #doWork} must be called with the replica's timers.
+ * The agent that maintains one replica of a keyspace. It runs the autopilot's tasks and the {@link
+ * Scrub}. The replica has a {@link Steward} of its own, whose safety checks apply to the keyspace's
+ * raft group.
+ *
+ * <p>This agent asks for turns only while it has work. At other times, the replica's timers must
+ * call {@link #doWork}.
  */
 public final class KeyspaceSteward implements Agent {
     /**
@@ -48,7 +50,7 @@ public final class KeyspaceSteward implements Agent {
             keyspace.leaveRepairToExtension();
         }
         if (components.steward().hasReconcilers()) {
-            Runnable waker = replica.run(this);
+            Runnable waker = replica.startAgent(this);
             components.steward().wakeWith(waker);
             keyspace.every(Math.min(intervalNanos, TURN_INTERVAL_NANOS_MAX), waker);
         }

@@ -18,7 +18,7 @@ final class LargestPrefixes {
     private static final int DEPTH = 3;
 
     private static final int COUNT = 5;
-    private static final int SHOWN_BYTES_MAX = 200;
+    private static final int SHOWN_PREFIX_BYTES_MAX = 200;
 
     private LargestPrefixes() {}
 
@@ -34,7 +34,7 @@ final class LargestPrefixes {
         return String.format(
                 Locale.ROOT,
                 "\"%s\": %s in %d %s, %s of history",
-                SafeText.of(Arrays.copyOf(prefix, Math.min(prefix.length, SHOWN_BYTES_MAX))),
+                SafeText.of(Arrays.copyOf(prefix, Math.min(prefix.length, SHOWN_PREFIX_BYTES_MAX))),
                 DatabaseSpace.mebibytes(usage.liveBytes()),
                 usage.keys(),
                 usage.keys() == 1 ? "key" : "keys",

@@ -7,7 +7,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.observability.Histogram;
-import dev.plinth.server.observability.LogMetrics;
+import dev.plinth.server.observability.WalMetrics;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.BarrierCallback;
@@ -38,13 +38,13 @@ final class MemberControls implements Controls {
      * The time that a routine defragmentation of the main store is given. It slows down for
      * clients' writes during the first quarter of this time, and then goes at full speed.
      */
-    private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(40);
+    private static final long DEFRAG_TIME_BUDGET_NANOS = TimeUnit.MINUTES.toNanos(40);
 
     /**
      * The time that a routine defragmentation of a keyspace is given. It is shorter, because the
      * maintenance of the member's other stores waits meanwhile.
      */
-    private static final long KEYSPACE_PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(4);
+    private static final long KEYSPACE_DEFRAG_TIME_BUDGET_NANOS = TimeUnit.MINUTES.toNanos(4);
 
     private final OpenedMember opened;
     private final ConsensusMember member;
@@ -72,42 +72,45 @@ final class MemberControls implements Controls {
         this.member = opened.consensus().member();
         this.host = host;
         this.damage = damage;
-        this.syncSeconds = LogMetrics.syncSeconds(opened.around().metrics());
+        this.syncSeconds = WalMetrics.syncSeconds(opened.context().metrics());
     }
 
     @Override
-    public LocalState look() {
+    public LocalState localState() {
         Report.Running own = report();
-        long now = opened.around().clock().monotonicNanos();
-        Map<Long, Long> connected = new HashMap<>();
+        long now = opened.context().clock().monotonicNanos();
+        Map<Long, Long> connectedNanos = new HashMap<>();
         for (ClusterMember each : own.members()) {
             host.transport()
                     .connectedSinceNanos(each.id())
-                    .ifPresent(since -> connected.put(each.id(), Math.max(0, now - since)));
+                    .ifPresent(since -> connectedNanos.put(each.id(), Math.max(0, now - since)));
         }
-        Map<Long, Long> stored = new HashMap<>();
-        stored.put(member.memberId(), member.storedIndex());
+        Map<Long, Long> storedIndexes = new HashMap<>();
+        storedIndexes.put(member.memberId(), member.storedIndex());
         if (own.isLeader()) {
             member.progress()
-                    .forEach((id, progress) -> stored.merge(id, progress.match(), Math::max));
+                    .forEach(
+                            (id, progress) -> storedIndexes.merge(id, progress.match(), Math::max));
         }
         return new LocalState(
                 own,
                 member.appliedIndex(),
-                connected,
-                stored,
+                connectedNanos,
+                storedIndexes,
                 opened.alarms().active(),
                 space(),
-                compactedRevision(),
+                pollCompactedRevision(),
                 opened.alarms().autopilotPausedSince() != null || isMainPaused.getAsBoolean(),
                 syncSeconds.count(),
                 (long) (syncSeconds.sum() * 1e9));
     }
 
     private Report.Running report() {
-        ServerConfig config = opened.around().config();
+        ServerConfig config = opened.context().config();
         Set<Report.Flag> flags = EnumSet.noneOf(Report.Flag.class);
-        if (member.damage() != null || opened.pageDamage().pages() > 0 || damage.text() != null) {
+        if (member.damage() != null
+                || opened.pageDamage().pageCount() > 0
+                || damage.text() != null) {
             flags.add(Report.Flag.DAMAGED);
         }
         if (config.steward().isReplica()) {
@@ -130,11 +133,14 @@ final class MemberControls implements Controls {
                 host.transport().removedIds(),
                 config.cluster().learnersMax(),
                 flags,
-                /* pilot= */ null);
+                /* autopilot= */ null);
     }
 
-    /** Returns the revision of the latest compaction that is known to have finished deleting. */
-    private synchronized long compactedRevision() {
+    /**
+     * Returns the revision of the latest compaction that is known to have finished deleting. Once
+     * the tracked compaction has finished, this starts to track the store's newest one.
+     */
+    private synchronized long pollCompactedRevision() {
         if (compaction.isDone()) {
             compactedRevision = compactingRevision;
             long latest = opened.store().compactRevision();
@@ -180,8 +186,9 @@ final class MemberControls implements Controls {
         return host.cluster().dependents();
     }
 
+    /** Carries out a step. The result describes its outcome, and may be empty. */
     @Override
-    public CompletionStage<String> take(Step step) {
+    public CompletionStage<String> takeStep(Step step) {
         ClusterCalls cluster = host.cluster();
         return switch (step) {
             case Step.AddLearner(long id, List<String> urls) ->
@@ -199,7 +206,8 @@ final class MemberControls implements Controls {
                 host.startAgain(/* isRepair= */ true);
                 yield CompletableFuture.completedStage("");
             }
-            // A stop is only a permission: the code that has received the signal ends the member.
+            // Step.Stop only permits the shutdown. The code that has received the signal carries it
+            // out.
             case Step.Stop _, Step.Wait _ -> CompletableFuture.completedStage("");
             case Step.Defragment(boolean isUrgent) ->
                     CompletableFuture.supplyAsync(() -> defragment(isUrgent), host.computations());
@@ -214,17 +222,18 @@ final class MemberControls implements Controls {
         var transfer = host.cluster().transferLeadership(successor.id()).toCompletableFuture();
         CompletableFuture<String> result =
                 transfer.thenApply(_ -> successor.name() + " is the leader");
-        // If the caller gives up, cancel the transfer too, because the member only forgets a
-        // transfer that has completed.
+        // If the caller gives up, cancel the transfer too. The member keeps track of a transfer
+        // until its future completes.
         var _ = result.whenComplete((_, _) -> transfer.cancel(false));
         return result;
     }
 
     private String defragment(boolean isUrgent) {
-        boolean isKeyspace = opened.around().config().identity().isKeyspace();
-        long patienceNanos = isKeyspace ? KEYSPACE_PATIENCE_NANOS : PATIENCE_NANOS;
+        boolean isKeyspace = opened.context().config().identity().isKeyspace();
+        long timeBudgetNanos =
+                isKeyspace ? KEYSPACE_DEFRAG_TIME_BUDGET_NANOS : DEFRAG_TIME_BUDGET_NANOS;
         try {
-            host.defragment(isUrgent ? 0 : patienceNanos);
+            host.defragment(isUrgent ? 0 : timeBudgetNanos);
         } catch (RefusedException e) {
             throw new CompletionException(e);
         }
@@ -232,15 +241,15 @@ final class MemberControls implements Controls {
     }
 
     private CompletionStage<String> liftNoSpace(List<Long> ids) {
-        String names = ids.stream().map(look()::name).collect(Collectors.joining(", "));
+        String memberNames = ids.stream().map(localState()::name).collect(Collectors.joining(", "));
         return CompletableFuture.allOf(
                         ids.stream().map(this::liftNoSpace).toArray(CompletableFuture<?>[]::new))
-                .thenApply(_ -> "lifted the alarm of " + names);
+                .thenApply(_ -> "lifted the alarm of " + memberNames);
     }
 
     private CompletableFuture<Void> liftNoSpace(long memberId) {
         return new InternalProposer(member)
-                .executed(
+                .proposeAsync(
                         InternalRaftRequest.ALARM_FIELD_NUMBER,
                         AlarmRequest.newBuilder()
                                 .setAction(AlarmRequest.AlarmAction.DEACTIVATE)

@@ -37,21 +37,22 @@ import org.jspecify.annotations.Nullable;
  * whole cluster.
  *
  * <p>No member commands another, and nothing is stored. When a reconciler is due, the steward
- * surveys the others and asks the reconciler for a step. If {@link Safety} allows it and no other
- * steward is busy, it reports itself as busy and does all that <em>again</em>. Only then does it
- * take the step. Of two stewards that do this together, the one that became busy later sees the
- * other in its second survey, so they never both act. That needs no clocks and no leader. If both
- * see each other, they wait for different times.
+ * surveys the others and asks the reconciler for a step. If {@link Safety} allows the step and no
+ * other steward is busy, the steward <em>claims</em> the step: it reports itself as busy. Then it
+ * repeats the survey and the checks, and only then takes the step. If two stewards do this
+ * together, the one that claimed later sees the other's claim in its second survey, so they never
+ * both act. That needs no clocks and no leader. If both see each other, they back off for different
+ * times.
  *
- * <p>Between the two surveys, it writes an entry that changes nothing. In the second one, a member
- * only counts if it has stored that entry (the {@link WriteProbe}), because no report shows a hung
- * disk.
+ * <p>Between the two surveys, the steward writes a {@link WriteProbe}, an entry that changes
+ * nothing. In the second survey, a member counts as healthy only if it has stored that entry,
+ * because its report would not show a hung disk.
  *
  * <p>In both surveys, the {@link DependentGroups}, which are the keyspaces, must agree as well.
  *
- * <p>There is one exception to "one at a time". A {@link Step.Change} only waits for other changes,
- * and not for a maintenance task that has begun. A defragmentation may take longer than a deleted
- * pod lives, and its member keeps voting.
+ * <p>There is one exception to "one at a time": a {@link Step.Change} waits only for other changes,
+ * and not for a running maintenance task. A deleted pod may be killed before a defragmentation
+ * ends, so it cannot wait. Nor does it need to, because the defragmenting member keeps voting.
  */
 public final class Steward implements Agent {
     /**
@@ -61,28 +62,29 @@ public final class Steward implements Agent {
     private static final long SURVEY_AGE_NANOS_MAX = 3 * Reports.TIMEOUT_NANOS;
 
     /**
-     * After an obstacle in its second survey, a steward pauses for twice this time per {@link
-     * #rank}.
+     * If its second survey finds an obstacle, a steward pauses for {@code 2 * BACKOFF_NANOS *
+     * rank}; see {@link #rank}.
      */
-    private static final long YIELD_NANOS = 250_000_000L;
+    private static final long BACKOFF_NANOS = 250_000_000L;
 
-    /** How long {@link #fitToLead} waits for a report. */
-    private static final long HASTE_NANOS = 250_000_000L;
+    /** How long {@link #eligibleSuccessors} waits for a report. */
+    private static final long QUICK_REPORT_TIMEOUT_NANOS = 250_000_000L;
 
     /** How many election timeouts the members get to store a probe. */
-    private static final int PROBE_ELECTIONS = 2;
+    private static final int PROBE_ELECTION_TIMEOUTS = 2;
 
     /**
      * The steward's times.
      *
-     * @param turnNanos the longest time between two turns
-     * @param electionNanos the election timeout
-     * @param changeNanos the time after which a change counts as failed
+     * @param turnIntervalNanos the longest time between two turns
+     * @param electionTimeoutNanos the election timeout
+     * @param changeTimeoutNanos the time after which a change counts as failed
      */
-    public record Times(long turnNanos, long electionNanos, long changeNanos) {}
+    public record Times(
+            long turnIntervalNanos, long electionTimeoutNanos, long changeTimeoutNanos) {}
 
-    /** A step that has begun at the time {@code since}, and whose end {@code result} reports. */
-    private record Taken(Step step, long since, CompletableFuture<String> result) {}
+    /** A step that has begun. {@code result} completes when it ends. */
+    private record RunningStep(Step step, long startedAt, CompletableFuture<String> result) {}
 
     private final Controls controls;
     private final Peers peers;
@@ -100,7 +102,7 @@ public final class Steward implements Agent {
     private final List<Reconciler> allReconcilers;
 
     /** Continuations of work that other threads have completed, for the next turn. */
-    private final Queue<Runnable> results = new ConcurrentLinkedQueue<>();
+    private final Queue<Runnable> continuations = new ConcurrentLinkedQueue<>();
 
     private volatile Runnable waker = () -> {};
 
@@ -111,32 +113,33 @@ public final class Steward implements Agent {
     private volatile @Nullable Step claim;
 
     /** Whether a maintenance task is running, which is any step but a {@link Step.Change}. */
-    private volatile boolean isTaskRunning;
+    private volatile boolean isMaintenanceRunning;
 
     private volatile boolean isStopping;
 
     /** The change of members or leader that is under way; null if there is none. */
-    private @Nullable Taken change;
+    private @Nullable RunningStep runningChange;
 
     /** The probe for the current {@link #claim}; null if the cluster has no other member. */
     private @Nullable WriteProbe probe;
 
     /**
-     * Repeats the second survey at {@link #askAgainAt}; null unless members still lack the probe.
+     * Repeats the second survey at {@link #surveyRetryAt}; null unless members still lack the
+     * probe.
      */
-    private volatile @Nullable Runnable askAgain;
+    private volatile @Nullable Runnable surveyRetry;
 
-    private long askAgainAt;
+    private long surveyRetryAt;
     private boolean isSurveying;
-    private long surveyAt;
-    private long sampleAt;
+    private long nextSurveyAt;
+    private long nextSampleAt;
 
     /** The commit index at the last sample. One is taken every half election timeout. */
     private long sampledIndex;
 
     /**
-     * The sample before {@link #sampledIndex}. Without a probe, a member counts if it has stored
-     * this index.
+     * The sample before {@link #sampledIndex}. Without a probe, a member counts as caught up if it
+     * has stored this index.
      */
     private long recentIndex;
 
@@ -179,14 +182,15 @@ public final class Steward implements Agent {
      * does not check how far the voters have stored the log, because the caller does that. Any
      * thread.
      */
-    public CompletionStage<Set<Long>> fitToLead() {
-        LocalState here = controls.look();
+    public CompletionStage<Set<Long>> eligibleSuccessors() {
+        LocalState here = controls.localState();
         List<ClusterMember> voters =
                 here.otherVoters().stream()
                         .filter(voter -> here.isConnectedFor(voter.id(), /* nanos= */ 0))
                         .toList();
         return Reports.ask(
-                        (url, route, body, _) -> peers.send(url, route, body, HASTE_NANOS),
+                        (url, route, body, _) ->
+                                peers.send(url, route, body, QUICK_REPORT_TIMEOUT_NANOS),
                         voters.stream().flatMap(voter -> voter.peerUrls().stream()).toList())
                 .thenApply(reports ->
                         new Safety(
@@ -203,7 +207,7 @@ public final class Steward implements Agent {
     }
 
     /** The repairs and changes that are held back, with their reasons. Any thread. */
-    List<String> waits() {
+    List<String> waitReasons() {
         return allReconcilers.stream()
                 .flatMap(Reconciler::conditions)
                 .map(LoggedCondition::text)
@@ -216,16 +220,16 @@ public final class Steward implements Agent {
      * again. Any thread.
      */
     boolean awaitsProbe() {
-        return askAgain != null;
+        return surveyRetry != null;
     }
 
     /** Returns the flags that this steward adds to the member's report. Any thread. */
     public Set<Report.Flag> flags() {
-        // A step sets isTaskRunning or isStopping before its claim ends, so the claim must be read
-        // first.
+        // A step sets isMaintenanceRunning or isStopping before its claim ends, so the claim must
+        // be read first.
         Step claimed = claim;
         Set<Report.Flag> flags = EnumSet.noneOf(Report.Flag.class);
-        if (claimed != null || isTaskRunning) {
+        if (claimed != null || isMaintenanceRunning) {
             flags.add(Report.Flag.BUSY);
         }
         if (claimed instanceof Step.Change) {
@@ -244,41 +248,46 @@ public final class Steward implements Agent {
 
     @Override
     public long idleNanosMax() {
-        return times.turnNanos();
+        return times.turnIntervalNanos();
     }
 
     @Override
     public int doWork() {
         int done = 0;
-        for (Runnable result; (result = results.poll()) != null; done++) {
-            result.run();
+        for (Runnable continuation; (continuation = continuations.poll()) != null; done++) {
+            continuation.run();
         }
         long now = now();
-        LocalState here = controls.look();
-        if (now >= sampleAt) {
-            sampleAt = now + times.electionNanos() / 2;
-            recentIndex = sampledIndex == 0 ? here.own().index() : sampledIndex;
-            sampledIndex = here.own().index();
+        LocalState here = controls.localState();
+        if (now >= nextSampleAt) {
+            nextSampleAt = now + times.electionTimeoutNanos() / 2;
+            recentIndex = sampledIndex == 0 ? here.ownReport().commitIndex() : sampledIndex;
+            sampledIndex = here.ownReport().commitIndex();
         }
-        Runnable again = askAgain;
-        if (again != null && now >= askAgainAt) {
-            askAgain = null;
-            again.run();
+        Runnable retry = surveyRetry;
+        if (retry != null && now >= surveyRetryAt) {
+            surveyRetry = null;
+            retry.run();
         }
-        if (change != null && now - change.since() > times.changeNanos()) {
-            boolean isHandOver = change.step() instanceof Step.HandOver;
-            change.result()
+        if (runningChange != null && now - runningChange.startedAt() > times.changeTimeoutNanos()) {
+            boolean isHandOver = runningChange.step() instanceof Step.HandOver;
+            runningChange
+                    .result()
                     .completeExceptionally(
                             new TimeoutException(
                                     isHandOver ? "the member has not taken over" : "timed out"));
         }
         List<Reconciler> due =
                 reconcilers.stream().filter(reconciler -> reconciler.isDue(here, now)).toList();
-        if (!due.isEmpty() && !isSurveying && change == null && !isStopping && now >= surveyAt) {
+        if (!due.isEmpty()
+                && !isSurveying
+                && runningChange == null
+                && !isStopping
+                && now >= nextSurveyAt) {
             Reconciler reconciler = due.getFirst();
             reconcilers.remove(reconciler);
             reconcilers.add(reconciler);
-            survey(reconciler);
+            startSurvey(reconciler);
         }
         return done;
     }
@@ -287,18 +296,18 @@ public final class Steward implements Agent {
      * Begins a survey: it lets the reconciler prepare, confirms the quorum if needed, and asks the
      * others.
      */
-    private void survey(Reconciler reconciler) {
+    private void startSurvey(Reconciler reconciler) {
         isSurveying = true;
-        LocalState here = controls.look();
+        LocalState here = controls.localState();
         onStewardThread(
                 reconciler.prepare(here, now()),
                 urls -> {
                     if (reconciler.needsQuorum(here) && here.leaderId() != 0) {
                         onStewardThread(
                                 controls.confirmQuorum(),
-                                hasQuorum -> ask(reconciler, urls, hasQuorum));
+                                hasQuorum -> collectReports(reconciler, urls, hasQuorum));
                     } else {
-                        ask(reconciler, urls, /* hasQuorum= */ false);
+                        collectReports(reconciler, urls, /* hasQuorum= */ false);
                     }
                 });
     }
@@ -307,28 +316,28 @@ public final class Steward implements Agent {
      * Collects the reports, and then decides. In the second survey, it first asks again while
      * members have yet to store the probe.
      */
-    private void ask(Reconciler reconciler, List<String> moreUrls, boolean hasQuorum) {
-        LocalState here = controls.look();
+    private void collectReports(Reconciler reconciler, List<String> moreUrls, boolean hasQuorum) {
+        LocalState here = controls.localState();
         long askedAt = now();
         Step claimed = claim;
         WriteProbe sentProbe = claimed == null ? null : probe;
         long requiredIndex =
                 claimed == null || sentProbe == null
                         ? recentIndex
-                        : sentProbe.required(claimed, here, askedAt);
+                        : sentProbe.requiredIndex(claimed, here, askedAt);
         List<String> urls = Stream.concat(here.otherUrls().stream(), moreUrls.stream()).toList();
         onStewardThread(
-                here.own().is(Report.Flag.DAMAGED)
-                        ? Reports.askWithLaterMembers(peers, urls, here.own())
+                here.ownReport().hasFlag(Report.Flag.DAMAGED)
+                        ? Reports.askIncludingNewMembers(peers, urls, here.ownReport())
                         : Reports.ask(peers, urls),
                 reports -> {
                     Survey survey = new Survey(here, hasQuorum, requiredIndex, reports);
                     if (claimed != null
                             && sentProbe != null
-                            && askedAt < sentProbe.until()
+                            && askedAt < sentProbe.deadline()
                             && new Safety(survey).awaitsMembers(claimed)) {
-                        askAgainAt = now() + times.turnNanos() / 2;
-                        askAgain = () -> ask(reconciler, moreUrls, hasQuorum);
+                        surveyRetryAt = now() + times.turnIntervalNanos() / 2;
+                        surveyRetry = () -> collectReports(reconciler, moreUrls, hasQuorum);
                         return;
                     }
                     isSurveying = false;
@@ -345,15 +354,15 @@ public final class Steward implements Agent {
         String obstacle = obstacle(step, survey);
         if (obstacle != null) {
             if (claim != null && !(step instanceof Step.Wait)) {
-                surveyAt = now() + 2 * YIELD_NANOS * rank(survey.here());
+                nextSurveyAt = now() + 2 * BACKOFF_NANOS * rank(survey.here());
             }
             claim = null;
-            reconciler.waits(obstacle, now());
+            reconciler.onWait(obstacle, now());
             return;
         }
         CompletableFuture<Void> consent = askDependents(step, survey).toCompletableFuture();
         if (consent.state() == Future.State.SUCCESS) {
-            proceed(reconciler, step, survey, askedAt);
+            claimOrTake(reconciler, step, survey, askedAt);
             return;
         }
         isSurveying = true;
@@ -362,10 +371,10 @@ public final class Steward implements Agent {
                 failure -> {
                     isSurveying = false;
                     if (failure.isEmpty()) {
-                        proceed(reconciler, step, survey, askedAt);
+                        claimOrTake(reconciler, step, survey, askedAt);
                     } else {
                         claim = null;
-                        reconciler.refused(
+                        reconciler.onKeyspaceObjection(
                                 String.valueOf(RefusedException.of(failure.get()).getMessage()),
                                 now());
                     }
@@ -378,7 +387,7 @@ public final class Steward implements Agent {
         long self = survey.here().selfId();
         Set<Long> absent =
                 survey.others()
-                        .filter(other -> other.is(Report.Flag.STOPPING))
+                        .filter(other -> other.hasFlag(Report.Flag.STOPPING))
                         .map(Report.Running::memberId)
                         .collect(Collectors.toCollection(HashSet::new));
         if (step instanceof Step.Stop || step instanceof Step.Restart) {
@@ -395,30 +404,31 @@ public final class Steward implements Agent {
     }
 
     /**
-     * Takes a step that is safe if this was its second survey and is still current. Otherwise it
-     * claims the step, writes a probe, and surveys again.
+     * Continues with a step that is safe. If the step is claimed already, and the survey is still
+     * current, takes the step. Otherwise claims it, writes a probe, and surveys again.
      */
-    private void proceed(Reconciler reconciler, Step step, Survey survey, long askedAt) {
+    private void claimOrTake(Reconciler reconciler, Step step, Survey survey, long askedAt) {
         if (claim == null
                 || claim.getClass() != step.getClass()
                 || isStopping
                 || isOutdated(survey, askedAt)) {
             claim = step;
             probe = sendProbe(survey);
-            survey(reconciler);
+            startSurvey(reconciler);
         } else {
             take(reconciler, step, survey.here());
         }
     }
 
-    private @Nullable WriteProbe sendProbe(Survey first) {
-        if (first.here().others().isEmpty()) {
+    private @Nullable WriteProbe sendProbe(Survey firstSurvey) {
+        if (firstSurvey.here().others().isEmpty()) {
             return null;
         }
         // The stage is ignored, because a damaged member may never apply the entry. The next survey
         // shows who has stored it.
         var _ = controls.probe();
-        return WriteProbe.after(first, now() + PROBE_ELECTIONS * times.electionNanos());
+        return WriteProbe.after(
+                firstSurvey, now() + PROBE_ELECTION_TIMEOUTS * times.electionTimeoutNanos());
     }
 
     /** Returns why the step cannot be taken now; null if it can. */
@@ -430,10 +440,10 @@ public final class Steward implements Agent {
         if (objection != null) {
             return objection;
         }
-        Report.Flag inTheWay =
+        Report.Flag conflictingFlag =
                 step instanceof Step.Change ? Report.Flag.CHANGING : Report.Flag.BUSY;
         return survey.others()
-                .filter(other -> other.is(inTheWay))
+                .filter(other -> other.hasFlag(conflictingFlag))
                 .findFirst()
                 .map(other -> "member " + survey.here().name(other.memberId()) + " has its turn")
                 .orElse(null);
@@ -452,46 +462,48 @@ public final class Steward implements Agent {
      * have changed since.
      */
     private boolean isOutdated(Survey survey, long askedAt) {
-        LocalState present = controls.look();
+        LocalState present = controls.localState();
         return now() - askedAt > SURVEY_AGE_NANOS_MAX
-                || (probe != null && now() - probe.until() > SURVEY_AGE_NANOS_MAX)
+                || (probe != null && now() - probe.deadline() > SURVEY_AGE_NANOS_MAX)
                 || present.leaderId() != survey.here().leaderId()
-                || !present.alarmed(AlarmType.CORRUPT)
-                        .equals(survey.here().alarmed(AlarmType.CORRUPT))
+                || !present.membersWithAlarm(AlarmType.CORRUPT)
+                        .equals(survey.here().membersWithAlarm(AlarmType.CORRUPT))
                 || !present.members().equals(survey.here().members());
     }
 
     private void take(Reconciler reconciler, Step step, LocalState here) {
-        reconciler.began(here);
+        reconciler.onStepBegan(here);
         if (step instanceof Step.Stop) {
             stop();
         }
-        Taken taken = new Taken(step, now(), controls.take(step).toCompletableFuture());
+        RunningStep running =
+                new RunningStep(step, now(), controls.takeStep(step).toCompletableFuture());
         if (step instanceof Step.Change) {
-            change = taken;
+            runningChange = running;
         } else {
-            isTaskRunning = true;
+            isMaintenanceRunning = true;
             claim = null;
         }
         onStewardThread(
-                taken.result().handle((text, failure) -> outcome(taken, text, failure)),
-                outcome -> ended(reconciler, step, outcome));
+                running.result().handle((text, failure) -> outcome(running, text, failure)),
+                outcome -> onStepEnded(reconciler, step, outcome));
     }
 
-    private Reconciler.Outcome outcome(Taken taken, String text, @Nullable Throwable failure) {
+    private Reconciler.Outcome outcome(
+            RunningStep running, String text, @Nullable Throwable failure) {
         return new Reconciler.Outcome(
                 failure == null,
                 failure == null ? text : String.valueOf(RefusedException.of(failure).getMessage()),
-                now() - taken.since());
+                now() - running.startedAt());
     }
 
-    private void ended(Reconciler reconciler, Step step, Reconciler.Outcome outcome) {
-        reconciler.ended(step, outcome, controls.look(), now());
+    private void onStepEnded(Reconciler reconciler, Step step, Reconciler.Outcome outcome) {
+        reconciler.onStepEnded(step, outcome, controls.localState(), now());
         if (step instanceof Step.Change) {
-            change = null;
+            runningChange = null;
             claim = null;
         } else {
-            isTaskRunning = false;
+            isMaintenanceRunning = false;
         }
     }
 
@@ -500,7 +512,7 @@ public final class Steward implements Agent {
         CompletableFuture<T> result = stage.toCompletableFuture();
         var _ =
                 result.whenComplete((_, _) -> {
-                    results.add(() -> next.accept(result.join()));
+                    continuations.add(() -> next.accept(result.join()));
                     waker.run();
                 });
     }

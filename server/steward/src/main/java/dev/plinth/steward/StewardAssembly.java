@@ -47,23 +47,24 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts the steward's parts together. One instance lasts as long as the process, which may run
- * several members one after the other, as after a repair. It has neither sockets nor threads. For
- * each member, the starting thread calls {@link #joiner}, {@link #opened} and {@link #components},
- * in this order.
+ * Builds the steward, the controller that repairs and maintains a member. One instance of this
+ * class lasts as long as the process. The process may run several members one after the other,
+ * because a repair replaces the member. This class has neither sockets nor threads. For each
+ * member, the starting thread calls {@link #joiner}, {@link #onFilesOpened} and {@link
+ * #components}, in this order.
  */
 public final class StewardAssembly {
     private static final long TURN_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
     private static final int TURNS_PER_INTERVAL = 5;
 
     /**
-     * For how many autopilot intervals the disk is kept free for the main store's maintenance after
-     * it has asked. The autopilot asks again after one interval.
+     * If the main store's maintenance has to wait for the disk, no keyspace gets the disk for this
+     * many autopilot intervals. The main store's autopilot tries again after one interval.
      */
     private static final int RESERVED_INTERVALS = 3;
 
     /** What the steward needs of a running member, beside its files and loops. */
-    public interface Host extends Pod.Ends {
+    public interface Host extends Pod.MemberLifecycle {
         PeerTransport transport();
 
         ClusterCalls cluster();
@@ -73,9 +74,9 @@ public final class StewardAssembly {
 
         /**
          * Defragments the database, and blocks meanwhile. The work slows down for clients' writes
-         * during the first quarter of {@code patienceNanos}.
+         * during the first quarter of {@code timeBudgetNanos}.
          */
-        void defragment(long patienceNanos) throws RefusedException;
+        void defragment(long timeBudgetNanos) throws RefusedException;
     }
 
     /**
@@ -97,16 +98,17 @@ public final class StewardAssembly {
     private final Clock clock;
     private final RandomGenerator random;
     private final Log log;
-    private final DiskTurns maintenance;
-    private final DiskTurns scrubs;
+    // With these, the member's stores take turns in using the disk for maintenance and for scrubs.
+    private final DiskTurns maintenanceTurns;
+    private final DiskTurns scrubTurns;
 
-    private volatile @Nullable OpenedMember main;
+    private volatile @Nullable OpenedMember mainStore;
 
     /** How many starts in a row have asked for a repair of the present files. */
     private volatile int repairAttempts;
 
     /** Whether the cluster has removed the running member after its request for a repair. */
-    private volatile boolean isRemoved;
+    private volatile boolean isRemovedForRepair;
 
     /** Whether this process has asked for a repair of the member that it runs. */
     private volatile boolean hasAskedForRepair;
@@ -122,9 +124,10 @@ public final class StewardAssembly {
         this.clock = clock;
         this.random = random;
         this.log = log;
-        this.maintenance =
-                new DiskTurns(clock, RESERVED_INTERVALS * config.steward().intervalNanos());
-        this.scrubs = new DiskTurns(clock, /* reservedNanos= */ 0);
+        this.maintenanceTurns =
+                new DiskTurns(
+                        clock, RESERVED_INTERVALS * config.steward().autopilotIntervalNanos());
+        this.scrubTurns = new DiskTurns(clock, /* reservationNanos= */ 0);
     }
 
     /**
@@ -136,8 +139,8 @@ public final class StewardAssembly {
      */
     public @Nullable Joiner joiner(Disk disk, DataDir dir, Peers peers, @Nullable String damage)
             throws StartException, IOException {
-        boolean wasRemoved = isRemoved;
-        isRemoved = false;
+        boolean wasRemoved = isRemovedForRepair;
+        isRemovedForRepair = false;
         if (pod != null && pod.needsToJoin(dir)) {
             hasAskedForRepair = false;
             return new PodJoiner(pod, peers, disk, dir, clock, random);
@@ -145,19 +148,22 @@ public final class StewardAssembly {
         if (!config.steward().repairsItself()) {
             return null;
         }
+        // A mark is a file that keeps a fact across restarts: that damage was found, or that a
+        // repair has begun.
         MarkFile damageMark = MarkFile.ofDamage(disk, dir);
         boolean hasRepairBegun = new RejoinMark(disk, dir).isSet();
         String reason = damage;
-        StartPlan ifRefused = null;
+        StartPlan planIfRefused = null;
         if (reason == null && !dir.hasWal() && hasRepairBegun) {
             reason = "an earlier repair did not end";
         } else if (reason == null && dir.hasWal() && damageMark.isSet()) {
             reason = damageMark.text();
             // If the repair is refused, the member can run on these files again, unless an earlier
             // repair has begun to move them aside or has removed the member.
-            ifRefused = hasRepairBegun || wasRemoved ? null : usualPlan();
+            planIfRefused = hasRepairBegun || wasRemoved ? null : planWithExistingFiles();
         } else if (reason == null && wasRemoved) {
-            // The damage mark is gone, because a scrub has found no damage since that request.
+            // A request for a repair has taken effect late. Meanwhile, a clean scrub has cleared
+            // the damage mark.
             reason = "an earlier request for a repair has removed this member";
         }
         repairAttempts = reason == null ? 0 : repairAttempts + 1;
@@ -167,7 +173,7 @@ public final class StewardAssembly {
         }
         List<String> others = pod == null ? NewCluster.otherUrls(config) : pod.otherUrls();
         return new Rejoin(
-                new Rejoin.Cause(reason, ifRefused, wasRemoved),
+                new Rejoin.Cause(reason, planIfRefused, wasRemoved),
                 others,
                 peers,
                 config,
@@ -183,28 +189,27 @@ public final class StewardAssembly {
         return new StewardRoutes(joiner::report, podUrl(), /* repairs= */ null);
     }
 
-    /** The plan of a start with the files that the process has. */
-    public StartPlan usualPlan() {
+    public StartPlan planWithExistingFiles() {
         return new StartPlan(/* cluster= */ null, pod != null && pod.isRecovering());
     }
 
     /** Call this when the member's files are open, and before it talks to others. */
-    public void opened(OpenedMember member) throws StartException, IOException {
-        main = member;
+    public void onFilesOpened(OpenedMember member) throws StartException, IOException {
+        mainStore = member;
         if (pod != null) {
-            pod.opened(member.around().disk(), member.around().dir(), member.membership());
+            pod.onFilesOpened(member.context().disk(), member.context().dir(), member.membership());
         }
     }
 
     /** Creates the steward's parts for the main store. */
     public Components components(OpenedMember member, Host host, Peers peers) throws IOException {
-        MemberContext around = member.around();
+        MemberContext context = member.context();
         StewardConfig settings = config.steward();
-        FoundDamage damage = new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), log);
-        RejoinMark rejoinMark = new RejoinMark(around.disk(), around.dir());
+        FoundDamage damage = new FoundDamage(MarkFile.ofDamage(context.disk(), context.dir()), log);
+        RejoinMark rejoinMark = new RejoinMark(context.disk(), context.dir());
         Controls controls =
                 new MemberControls(member, host, damage, /* isMainPaused= */ () -> false);
-        AutopilotInterval interval = new AutopilotInterval(settings.intervalNanos());
+        AutopilotInterval interval = new AutopilotInterval(settings.autopilotIntervalNanos());
 
         Autopilot autopilot =
                 settings.hasAutopilot()
@@ -212,26 +217,27 @@ public final class StewardAssembly {
                                 interval,
                                 settings.leaderPriority(),
                                 settings.becomesVoter(),
-                                around.metrics(),
+                                context.metrics(),
                                 log)
                         : null;
-        // The mark is set if this member is the result of a repair, which has then been granted.
+        // The rejoin mark means that a repair has created this member, so the request for a repair
+        // is fulfilled.
         hasAskedForRepair &= !rejoinMark.isSet();
         if (autopilot != null && rejoinMark.isSet()) {
-            autopilot.repaired();
+            autopilot.countRepair();
         }
         repairAttempts = damage.text() == null ? 0 : repairAttempts;
         Repairs repairs =
                 config.steward().repairsItself() || rejoinMark.isSet()
                         ? new Repairs(
                                 config,
-                                controls::look,
+                                controls::localState,
                                 controls::probe,
                                 controls::confirmQuorum,
                                 id -> controls.dependents().isLeaving(id),
                                 damage,
                                 rejoinMark,
-                                MarkFile.ofOwedRepairs(around.disk(), around.dir()),
+                                MarkFile.ofOwedRepairs(context.disk(), context.dir()),
                                 repairAttempts,
                                 log)
                         : null;
@@ -244,7 +250,7 @@ public final class StewardAssembly {
                                 autopilot == null
                                         ? null
                                         : withDiskTurn(
-                                                autopilot, maintenance.ofMainStore(), member))
+                                                autopilot, maintenanceTurns.ofMainStore(), member))
                         .filter(Objects::nonNull)
                         .toList();
 
@@ -253,48 +259,46 @@ public final class StewardAssembly {
         return new Components(
                 steward,
                 new StewardRoutes(reports, podUrl(), repairs),
-                new AutopilotOverview(controls::look, reports, peers),
+                new AutopilotOverview(controls::localState, reports, peers),
                 config.steward().repairsItself() ? new Scrub(member, damage) : null,
                 shutdownGuard);
     }
 
     /**
-     * Creates the steward's parts for the replica of a keyspace. Any thread, after {@link #opened}.
+     * Creates the steward's parts for the replica of a keyspace. Any thread, after {@link
+     * #onFilesOpened}.
      */
-    public KeyspaceSteward staffOfKeyspace(OpenedMember replica, Host host, Peers peers)
+    public KeyspaceSteward keyspaceSteward(OpenedMember replica, Host host, Peers peers)
             throws IOException {
-        MemberContext around = replica.around();
+        MemberContext context = replica.context();
         StewardConfig settings = config.steward();
-        OpenedMember member = Objects.requireNonNull(main);
+        OpenedMember main = Objects.requireNonNull(mainStore);
         FoundDamage damage =
-                new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), around.log());
+                new FoundDamage(MarkFile.ofDamage(context.disk(), context.dir()), context.log());
         Controls controls =
                 new MemberControls(
-                        replica,
-                        host,
-                        damage,
-                        () -> member.alarms().autopilotPausedSince() != null);
-        long intervalNanos = settings.intervalNanos();
+                        replica, host, damage, () -> main.alarms().autopilotPausedSince() != null);
+        long intervalNanos = settings.autopilotIntervalNanos();
         List<BackoffReconciler> reconcilers = new ArrayList<>();
         Scrub scrub = null;
         if (settings.repairsItself()) {
-            scrub = new Scrub(replica, damage, scrubs.ofKeyspace());
+            scrub = new Scrub(replica, damage, scrubTurns.ofKeyspace());
             reconcilers.add(
-                    new BackoffReconciler(new ReplicaRepair(damage, around.log()), intervalNanos));
+                    new BackoffReconciler(new ReplicaRepair(damage, context.log()), intervalNanos));
         }
         Autopilot autopilot = null;
         if (settings.hasAutopilot()) {
             autopilot =
                     Autopilot.ofKeyspace(
-                            new AutopilotInterval(intervalNanos), around.metrics(), around.log());
+                            new AutopilotInterval(intervalNanos), context.metrics(), context.log());
             reconcilers.add(
                     new BackoffReconciler(
-                            withDiskTurn(autopilot, maintenance.ofKeyspace(), replica),
+                            withDiskTurn(autopilot, maintenanceTurns.ofKeyspace(), replica),
                             intervalNanos));
         }
         Steward steward = steward(controls, peers, List.copyOf(reconcilers));
         Supplier<Report> reports = reports(controls, steward, autopilot);
-        AutopilotOverview overview = new AutopilotOverview(controls::look, reports, peers);
+        AutopilotOverview overview = new AutopilotOverview(controls::localState, reports, peers);
         return new KeyspaceSteward(
                 new Components(
                         steward,
@@ -312,8 +316,8 @@ public final class StewardAssembly {
      */
     private static Reconciler withDiskTurn(
             Reconciler reconciler, DiskTurns.Turn turn, OpenedMember store) {
-        store.parts().onClose("turn for chores", turn::leave);
-        return turn.around(reconciler);
+        store.parts().onClose("turn for chores", turn::release);
+        return turn.wrap(reconciler);
     }
 
     private Steward steward(Controls controls, Peers peers, List<Reconciler> reconcilers) {
@@ -321,7 +325,7 @@ public final class StewardAssembly {
                 new Steward.Times(
                         Math.min(
                                 TURN_NANOS_MAX,
-                                config.steward().intervalNanos() / TURNS_PER_INTERVAL),
+                                config.steward().autopilotIntervalNanos() / TURNS_PER_INTERVAL),
                         TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
                         config.raft().requestTimeoutNanos());
         return new Steward(controls, peers, reconcilers, times, clock);
@@ -330,24 +334,24 @@ public final class StewardAssembly {
     private static Supplier<Report> reports(
             Controls controls, Steward steward, @Nullable Autopilot autopilot) {
         return () -> {
-            LocalState here = controls.look();
-            return here.own()
+            LocalState here = controls.localState();
+            return here.ownReport()
                     .with(steward.flags(), autopilot == null ? null : autopilot.report(here))
-                    .withStoredAndWaits(here.storedIndexes(), steward.waits());
+                    .withStoredIndexesAndWaitReasons(here.storedIndexes(), steward.waitReasons());
         };
     }
 
     /**
-     * Notes that the cluster has removed the member. Returns whether the process stays, and waits
-     * for a new member ID.
+     * Notes that the cluster has removed the member. Returns true if the process should keep
+     * running and wait for a new member ID.
      */
-    public boolean removed() {
+    public boolean onRemoved() {
         if (pod != null) {
-            pod.removed();
+            pod.onRemoved();
         }
         // A request for a repair may take effect after the member has given up on it.
-        isRemoved = hasAskedForRepair;
-        return pod != null || isRemoved;
+        isRemovedForRepair = hasAskedForRepair;
+        return pod != null || isRemovedForRepair;
     }
 
     private @Nullable String podUrl() {

@@ -41,7 +41,11 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Connects a {@link StewardAssembly} with the sockets and threads of a server. */
+/**
+ * Runs the steward, the controller that repairs and maintains a member, in a server. A {@link
+ * StewardAssembly} builds its parts, and this class gives them sockets and threads. If the process
+ * must first join the cluster, this class delays the member's start until it has joined.
+ */
 final class StewardExtension implements MemberExtension {
 
     private static final int REQUEST_BYTES_MAX = 64 << 10;
@@ -63,7 +67,9 @@ final class StewardExtension implements MemberExtension {
             Joiner joiner =
                     assembly.joiner(
                             member.disk(), member.dir(), peers(member.http()), member.damage());
-            return joiner == null ? assembly.usualPlan() : await(joiner, member);
+            return joiner == null
+                    ? assembly.planWithExistingFiles()
+                    : awaitStartPlan(joiner, member);
         } catch (IOException e) {
             throw inaccessible(e);
         } catch (InterruptedException e) {
@@ -73,10 +79,11 @@ final class StewardExtension implements MemberExtension {
     }
 
     /**
-     * Runs a joiner until it has a plan for the start. Meanwhile, the peer port serves only the
-     * steward's routes, and the metrics ports without TLS only the kubelet's health probes.
+     * Runs the joiner, which gets a member ID from the cluster, until it has a plan for the start.
+     * Meanwhile, the peer port serves only the steward's routes. The metrics ports that have no TLS
+     * serve only the kubelet's health probes.
      */
-    private StartPlan await(Joiner joiner, StartingMember member)
+    private StartPlan awaitStartPlan(Joiner joiner, StartingMember member)
             throws StartException, IOException, InterruptedException {
         StewardRoutes routes = assembly.routes(joiner);
         String refusal = StewardRoutes.refusal(joiner.report()).text();
@@ -85,17 +92,17 @@ final class StewardExtension implements MemberExtension {
                     PeerRoute route = PeerRoute.of(exchange.path());
                     return route != null && StewardRoutes.ALL.contains(route)
                             ? serve(routes, route, exchange)
-                            : RequestBody.ignored(() -> exchange.refuse(503, refusal));
+                            : RequestBody.discardThen(() -> exchange.refuse(503, refusal));
                 };
         // /livez succeeds while the process waits. Otherwise the kubelet would restart the pod, and
         // hold it back for minutes.
         PeerRouter.Endpoint probes =
                 exchange -> {
                     boolean isLive = exchange.path().equals("/livez");
-                    // Despite its name, refuseAndClose also sends the 200. The connection is
-                    // closed, because it would otherwise never reach the member's own listener.
-                    return RequestBody.ignored(() ->
-                            exchange.refuseAndClose(isLive ? 200 : 503, isLive ? "ok" : refusal));
+                    // Closing makes the client reconnect, so that it reaches the member's own
+                    // listener later.
+                    return RequestBody.discardThen(() ->
+                            exchange.respondAndClose(isLive ? 200 : 503, isLive ? "ok" : refusal));
                 };
         List<ListenUrl> probeUrls =
                 config.listeners().metrics().stream().filter(url -> !url.isSecure()).toList();
@@ -105,7 +112,7 @@ final class StewardExtension implements MemberExtension {
             StartPlan plan;
             while ((plan = joiner.turn()) == null) {
                 var _ =
-                        joiner.nextTurn(StewardExtension::after)
+                        joiner.nextTurn(StewardExtension::completeAfter)
                                 .whenComplete((_, _) -> mayContinue.release());
                 mayContinue.acquire();
             }
@@ -113,14 +120,14 @@ final class StewardExtension implements MemberExtension {
         }
     }
 
-    private static CompletableFuture<?> after(long nanos) {
+    private static CompletableFuture<?> completeAfter(long nanos) {
         return new CompletableFuture<>().completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS);
     }
 
     @Override
     public void opened(OpenedMember member) throws StartException {
         try {
-            assembly.opened(member);
+            assembly.onFilesOpened(member);
         } catch (IOException e) {
             throw inaccessible(e);
         }
@@ -145,33 +152,33 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public MemberExtension forKeyspace(KeyspaceHost keyspace) {
-        return new OfKeyspace(keyspace);
+        return new KeyspaceExtension(keyspace);
     }
 
     /** The steward's extension for one replica of a keyspace. */
-    private final class OfKeyspace implements MemberExtension {
+    private final class KeyspaceExtension implements MemberExtension {
         private final KeyspaceHost keyspace;
         private volatile @Nullable KeyspaceSteward keyspaceSteward;
 
-        OfKeyspace(KeyspaceHost keyspace) {
+        KeyspaceExtension(KeyspaceHost keyspace) {
             this.keyspace = keyspace;
         }
 
         @Override
         public void attach(RunningMember replica) throws StartException {
-            KeyspaceSteward parts;
+            KeyspaceSteward steward;
             try {
-                parts =
-                        assembly.staffOfKeyspace(
+                steward =
+                        assembly.keyspaceSteward(
                                 replica.opened(), new Host(replica), peers(replica.http()));
             } catch (IOException e) {
                 throw inaccessible(e);
             }
-            keyspaceSteward = parts;
-            AutopilotService.attach(replica, parts.components().overview());
+            keyspaceSteward = steward;
+            AutopilotService.attach(replica, steward.components().overview());
             replica.serve(
                     PeerRoute.STATE,
-                    exchange -> serve(parts.components().routes(), PeerRoute.STATE, exchange));
+                    exchange -> serve(steward.components().routes(), PeerRoute.STATE, exchange));
         }
 
         @Override
@@ -198,23 +205,23 @@ final class StewardExtension implements MemberExtension {
     public void start(RunningMember member) {
         StewardAssembly.Components parts = Objects.requireNonNull(components);
         if (parts.steward().hasReconcilers()) {
-            parts.steward().wakeWith(member.run(parts.steward()));
+            parts.steward().wakeWith(member.startAgent(parts.steward()));
         }
         Scrub scrub = parts.scrub();
         if (scrub != null) {
             member.opened().parts().onClose("scrub's files", scrub);
-            var _ = member.run(scrub);
+            var _ = member.startAgent(scrub);
         }
     }
 
     @Override
-    public CompletionStage<Set<Long>> fitToLead() {
-        return Objects.requireNonNull(components).steward().fitToLead();
+    public CompletionStage<Set<Long>> membersFitToLead() {
+        return Objects.requireNonNull(components).steward().eligibleSuccessors();
     }
 
     @Override
-    public boolean removed() {
-        return assembly.removed();
+    public boolean onRemoved() {
+        return assembly.onRemoved();
     }
 
     @Override
@@ -222,7 +229,7 @@ final class StewardExtension implements MemberExtension {
         StewardAssembly.Components parts = Objects.requireNonNull(components);
         PodShutdownGuard shutdownGuard = parts.shutdownGuard();
         if (isSignalled && shutdownGuard != null) {
-            shutdownGuard.begin().join();
+            shutdownGuard.requestShutdown().join();
         }
         parts.steward().stop();
     }
@@ -232,10 +239,10 @@ final class StewardExtension implements MemberExtension {
     }
 
     private static RequestBody serve(StewardRoutes routes, PeerRoute route, PeerExchange exchange) {
-        // The routes that ask for a change, which the affected member must confirm, take a POST.
+        // A route with the access CONFIRMED asks for a change, so it takes a POST.
         String method = route.route().access() == Access.CONFIRMED ? "POST" : "GET";
         if (!exchange.method().equals(method)) {
-            return RequestBody.ignored(() -> exchange.refuseMethod(method));
+            return RequestBody.discardThen(() -> exchange.refuseMethod(method));
         }
         return new WholeBody(
                 REQUEST_BYTES_MAX,
@@ -249,7 +256,7 @@ final class StewardExtension implements MemberExtension {
 
     private static void send(Peers.Response response, PeerRoute route, PeerExchange exchange) {
         if (!response.clusterId().isEmpty()) {
-            exchange.responseHeader(PeerHeaders.CLUSTER, response.clusterId());
+            exchange.setResponseHeader(PeerHeaders.CLUSTER, response.clusterId());
         }
         if (response.status() == 200) {
             exchange.respond(
@@ -275,9 +282,11 @@ final class StewardExtension implements MemberExtension {
                                     _ -> {},
                                     timeoutNanos,
                                     RESPONSE_BYTES_MAX);
-            return response.thenApply(it ->
+            return response.thenApply(httpResponse ->
                     new Peers.Response(
-                            it.status(), it.text(), it.headers().get(PeerHeaders.CLUSTER, "")));
+                            httpResponse.status(),
+                            httpResponse.text(),
+                            httpResponse.headers().get(PeerHeaders.CLUSTER, "")));
         };
     }
 
@@ -298,8 +307,8 @@ final class StewardExtension implements MemberExtension {
         }
 
         @Override
-        public void defragment(long patienceNanos) throws RefusedException {
-            new Defragmenter(member.services()).run(patienceNanos);
+        public void defragment(long timeBudgetNanos) throws RefusedException {
+            new Defragmenter(member.services()).run(timeBudgetNanos);
         }
 
         @Override

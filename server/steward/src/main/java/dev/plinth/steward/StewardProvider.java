@@ -12,8 +12,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives each member a steward. Unless one of its flags is given, the steward only reports its
- * member's state to the others.
+ * Gives each member a <em>steward</em>: the controller that repairs and maintains it. Without
+ * {@code --autopilot}, {@code --auto-repair} or {@code --stateful-set}, the steward only reports
+ * its member's state to the others.
  */
 public final class StewardProvider implements ExtensionProvider {
     @Override

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * The steward's routes on the peer port. Any thread.
  *
  * <pre>
- *  GET  /plinth/state            the report
+ *  GET  /plinth/state            the {@link Report} of this process's state
  *  POST /plinth/members/rejoin   {"peerURLs": [...]}; returns the members, including the new one
  *                                {"listOnly":true}; returns the members after a linearizable read
  *
@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  *  POST /plinth/members/vote/ID          the leader makes a repaired learner a voter
  * </pre>
  *
- * <p>Anyone may call them. A POST only makes the steward check: it acts only on what the affected
- * member reports at its own peer URLs. That works without TLS, and needs no secret that a damaged
- * disk could lose.
+ * <p>Anyone may call these routes, because the steward does not trust a POST. It asks the affected
+ * member at that member's own peer URLs, and acts only on the answer. That works without TLS, and
+ * needs no secret that a damaged disk could lose.
  *
  * @param podUrl null unless this is a pod of a StatefulSet
  * @param repairs null without {@code --auto-repair}, and while there is no member
@@ -46,20 +46,21 @@ public record StewardRoutes(
 
     public CompletableFuture<Peers.Response> respond(PeerRoute route, String path, String body) {
         if (repairs != null && route == PeerRoute.REJOIN) {
-            return repairs.askForRejoin(body);
+            return repairs.handleRejoinRequest(body);
         }
         if (repairs != null && route == PeerRoute.VOTE) {
-            return repairs.askForVote(path.substring(path.lastIndexOf('/') + 1));
+            return repairs.handlePromotionRequest(path.substring(path.lastIndexOf('/') + 1));
         }
-        return CompletableFuture.completedFuture(show(route, reports.get()));
+        return CompletableFuture.completedFuture(respondWithReport(route, reports.get()));
     }
 
-    private Peers.Response show(PeerRoute route, Report report) {
+    private Peers.Response respondWithReport(PeerRoute route, Report report) {
         JsonObject json = ReportJson.write(report, podUrl);
         return switch (report) {
             case Report _ when route == PeerRoute.STATE -> ok(json);
-            // Of the routes of release 0.3.0, a damaged member responds only on this one. On the
-            // pods' route, its wanted id would say that the former member is gone for good.
+            // Of the routes of release 0.3.0, a damaged member serves only REPAIR. Its report names
+            // the member id that it asks for. On POD, that id would make release 0.3.0 conclude
+            // that the pod has lost its former member.
             case Report.Damaged _ when route == PeerRoute.REPAIR ->
                     new Peers.Response(200, ReportJson.REJOIN);
             case Report _ when route == PeerRoute.POD && !(report instanceof Report.Damaged) ->

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Explains a failure of the test server if the user's project has other versions of Plinth's
+ * Adds a hint to a failure of the test server if the user's project has other versions of Plinth's
  * libraries, such as Netty or gRPC. Many other versions work, so none is refused. This class
  * compares the versions only after something has failed.
  */
@@ -23,15 +23,16 @@ final class LibraryVersions {
     /**
      * A library, and the version with which Plinth is built.
      *
-     * @param artefacts a regular expression for the names of its jars, without the version
+     * @param jarNameRegex a regular expression for the names of its jars, without the version
      */
-    record Library(String name, String version, String artefacts) {
+    record Library(String name, String version, String jarNameRegex) {
         /**
          * Returns the versions of this library that the URLs name. Each URL points to a jar, or to
          * a file in a jar.
          */
         List<String> versionsIn(List<String> urls) {
-            Pattern jar = Pattern.compile("/(?:" + artefacts + ")-(\\d[^/]*?)(-linux-\\w+)?\\.jar");
+            Pattern jar =
+                    Pattern.compile("/(?:" + jarNameRegex + ")-(\\d[^/]*?)(-linux-\\w+)?\\.jar");
             return urls.stream()
                     .map(jar::matcher)
                     .filter(Matcher::find)
@@ -82,17 +83,17 @@ final class LibraryVersions {
      * Runs an action that uses the libraries, and explains its failure if other versions of them
      * may be the cause.
      */
-    static <T> T explaining(Supplier<T> action) {
-        return explaining(action, LibraryVersions::sharedJars);
+    static <T> T withVersionHint(Supplier<T> action) {
+        return withVersionHint(action, LibraryVersions::sharedJars);
     }
 
     /**
-     * Runs an action, and names the differing versions if it fails. A linkage error becomes the
-     * cause of an {@link IllegalStateException} with that text. Any other failure is thrown as it
-     * is, with the text as a suppressed exception, because a linkage error on another thread shows
-     * only as a timeout.
+     * Runs an action. If it fails and versions differ, a hint names them. A linkage error is
+     * wrapped in an {@link IllegalStateException} with the hint. Any other failure gets the hint as
+     * a suppressed exception, because it may be a timeout that a linkage error on another thread
+     * has caused.
      */
-    static <T> T explaining(Supplier<T> action, Supplier<List<String>> jars) {
+    static <T> T withVersionHint(Supplier<T> action, Supplier<List<String>> jars) {
         try {
             return action.get();
         } catch (RuntimeException | LinkageError | ServiceConfigurationError e) {

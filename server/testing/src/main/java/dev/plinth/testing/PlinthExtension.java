@@ -43,7 +43,7 @@ public final class PlinthExtension
     private @Nullable PlinthServer server;
 
     /** JUnit's unique ID of the test class for which the server was started. */
-    private @Nullable String owner;
+    private @Nullable String ownerClassId;
 
     /** Creates an extension with a single member. JUnit calls this constructor. */
     public PlinthExtension() {
@@ -78,20 +78,22 @@ public final class PlinthExtension
         // of the outer class, which only ends with that class.
         if (server == null) {
             server = settings.start();
-            owner = context.getUniqueId();
+            ownerClassId = context.getUniqueId();
         }
     }
 
     @Override
     public void beforeEach(ExtensionContext context) {
         PlinthClient client = server().client();
-        var _ = LibraryVersions.explaining(() -> client.kv().delete(Delete.of(KeyRange.all())));
+        var _ =
+                LibraryVersions.withVersionHint(
+                        () -> client.kv().delete(Delete.of(KeyRange.all())));
     }
 
     @Override
     public void afterAll(ExtensionContext context) {
         PlinthServer running = server;
-        if (running != null && context.getUniqueId().equals(owner)) {
+        if (running != null && context.getUniqueId().equals(ownerClassId)) {
             server = null;
             running.close();
         }

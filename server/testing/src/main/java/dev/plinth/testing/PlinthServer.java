@@ -32,12 +32,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PlinthServer implements AutoCloseable {
     /**
-     * How often to try the start, each time with new ports, if another program has taken one of
-     * them.
+     * The maximum number of start attempts. If another program has taken one of the ports, the next
+     * attempt uses new ones.
      */
     private static final int START_ATTEMPTS_MAX = 5;
 
-    private static final Duration START_LIMIT = Duration.ofMinutes(1);
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
     /** A member, running or stopped. */
     private static final class Slot {
@@ -113,13 +113,13 @@ public final class PlinthServer implements AutoCloseable {
      * Returns a client for all members. It is created on the first call and closed with the server.
      */
     public PlinthClient client() {
-        PlinthClient made = client;
-        if (made == null) {
+        PlinthClient current = client;
+        if (current == null) {
             String[] all = endpoints().toArray(String[]::new);
-            made = LibraryVersions.explaining(() -> PlinthClient.of(all));
-            client = made;
+            current = LibraryVersions.withVersionHint(() -> PlinthClient.of(all));
+            client = current;
         }
-        return made;
+        return current;
     }
 
     /**
@@ -161,10 +161,10 @@ public final class PlinthServer implements AutoCloseable {
                         flags(slot),
                         sink,
                         end -> {
-                            // Other ends are no failure here: a test may remove a member from the
-                            // cluster, and awaitServing reports a member that ends before it
-                            // serves.
-                            if (end == EmbeddedMember.End.FAILED) {
+                            // Only FAILED is recorded. A member may also stop because a test has
+                            // removed it from the cluster. If it stops before it serves,
+                            // awaitServing reports that.
+                            if (end == EmbeddedMember.EndReason.FAILED) {
                                 failure.compareAndSet(null, slot.name + " failed and stopped");
                             }
                         });
@@ -176,7 +176,7 @@ public final class PlinthServer implements AutoCloseable {
             throw new StartException(slot.name + " was not started");
         }
         try {
-            running.awaitServing(START_LIMIT);
+            running.awaitServing(START_TIMEOUT);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartException("interrupted", e);
@@ -218,10 +218,10 @@ public final class PlinthServer implements AutoCloseable {
     }
 
     private void stopAll() {
-        PlinthClient made = client;
+        PlinthClient current = client;
         client = null;
-        if (made != null) {
-            made.close();
+        if (current != null) {
+            current.close();
         }
         for (int number = 0; number < slots.size(); number++) {
             stopMember(number);
@@ -238,7 +238,7 @@ public final class PlinthServer implements AutoCloseable {
         stopAll();
         slots.forEach(slot -> slot.ports.close());
         if (isTemporary) {
-            remove(root);
+            deleteRecursively(root);
         }
         String why = failure.get();
         if (why != null) {
@@ -246,7 +246,7 @@ public final class PlinthServer implements AutoCloseable {
         }
     }
 
-    private static void remove(Path folder) {
+    private static void deleteRecursively(Path folder) {
         if (!Files.exists(folder)) {
             return;
         }
@@ -324,7 +324,7 @@ public final class PlinthServer implements AutoCloseable {
             if (members > 1 && dataDir != null) {
                 throw new IllegalStateException("a data folder requires a single member");
             }
-            return LibraryVersions.explaining(this::startOnFreePorts);
+            return LibraryVersions.withVersionHint(this::startOnFreePorts);
         }
 
         private PlinthServer startOnFreePorts() {
@@ -335,9 +335,9 @@ public final class PlinthServer implements AutoCloseable {
                     return server;
                 } catch (StartException e) {
                     server.close();
-                    boolean lostPort =
+                    boolean isPortTaken =
                             String.valueOf(e.getMessage()).contains("address already in use");
-                    if (!lostPort || attempt == START_ATTEMPTS_MAX) {
+                    if (!isPortTaken || attempt == START_ATTEMPTS_MAX) {
                         throw new IllegalStateException("the server cannot be started", e);
                     }
                 } catch (RuntimeException | Error e) {

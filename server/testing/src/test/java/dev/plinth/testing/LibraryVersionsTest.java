@@ -28,7 +28,7 @@ class LibraryVersionsTest {
                 () -> {
                     throw failure;
                 };
-        return catchThrowable(() -> LibraryVersions.explaining(failing, () -> jars));
+        return catchThrowable(() -> LibraryVersions.withVersionHint(failing, () -> jars));
     }
 
     @Test
@@ -68,7 +68,7 @@ class LibraryVersionsTest {
 
     @Test
     void otherVersionsThatWorkAreAccepted() {
-        assertThat(LibraryVersions.explaining(() -> "started", () -> OTHER_VERSIONS))
+        assertThat(LibraryVersions.withVersionHint(() -> "started", () -> OTHER_VERSIONS))
                 .isEqualTo("started");
     }
 }

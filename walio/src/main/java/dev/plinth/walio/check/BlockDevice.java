@@ -96,7 +96,7 @@ public record BlockDevice(
      * Whether the disk's name is this driver's name followed by a digit, as in {@code loop0} or
      * {@code nbd1}.
      */
-    boolean isNamed(String driver) {
+    boolean hasDriver(String driver) {
         return disk.startsWith(driver)
                 && disk.length() > driver.length()
                 && Character.isDigit(disk.charAt(driver.length()));
@@ -107,6 +107,6 @@ public record BlockDevice(
      * says nothing about the hardware.
      */
     boolean isVirtual() {
-        return disk.startsWith("vd") || disk.startsWith("xvd") || isNamed("loop");
+        return disk.startsWith("vd") || disk.startsWith("xvd") || hasDriver("loop");
     }
 }

@@ -17,7 +17,7 @@ record BlockDeviceReader(SystemView system) {
     private static final int LOWER_MAX = 32;
 
     /** The device below a mount, if there is one. */
-    Optional<BlockDevice> below(Mount mount) {
+    Optional<BlockDevice> deviceOf(Mount mount) {
         // Major number 0 means that the file system is not on a single block device.
         if (mount.major() != 0) {
             String link = "/sys/dev/block/" + mount.major() + ":" + mount.minor();
@@ -32,20 +32,20 @@ record BlockDeviceReader(SystemView system) {
             return Optional.empty();
         }
         String device = system.target(mount.source()).orElse(mount.source());
-        return system.target("/sys/class/block/" + lastName(device))
+        return system.target("/sys/class/block/" + baseName(device))
                 .map(path -> read(path, /* depth= */ 0));
     }
 
     private BlockDevice read(String folder, int depth) {
-        String name = lastName(folder);
+        String name = baseName(folder);
         boolean partition = system.text(folder + "/partition").isPresent();
         String disk = partition ? folder.substring(0, folder.lastIndexOf('/')) : folder;
         String queue = disk + "/queue/";
         return new BlockDevice(
                 name,
-                lastName(disk),
+                baseName(disk),
                 disk,
-                cache(queue),
+                writeCacheOf(queue),
                 readFlag(queue + "fua"),
                 readFlag(queue + "rotational"),
                 readNumber(queue + "logical_block_size"),
@@ -56,12 +56,12 @@ record BlockDeviceReader(SystemView system) {
                 system.text(disk + "/loop/backing_file").map(String::strip),
                 readFlag(disk + "/loop/dio"),
                 readNumber(folder + "/alignment_offset"),
-                isThin(disk),
-                depth < DEPTH_MAX ? lower(disk, depth) : List.of(),
+                isThinProvisioned(disk),
+                depth < DEPTH_MAX ? readLowerDevices(disk, depth) : List.of(),
                 readText(queue + "write_zeroes_unmap_max_bytes").matches("[1-9]\\d*"));
     }
 
-    private List<BlockDevice> lower(String disk, int depth) {
+    private List<BlockDevice> readLowerDevices(String disk, int depth) {
         List<BlockDevice> lower = new ArrayList<>();
         for (String name : system.names(disk + "/slaves").stream().limit(LOWER_MAX).toList()) {
             system.target(disk + "/slaves/" + name).ifPresent(p -> lower.add(read(p, depth + 1)));
@@ -69,7 +69,7 @@ record BlockDeviceReader(SystemView system) {
         return List.copyOf(lower);
     }
 
-    private BlockDevice.WriteCache cache(String queue) {
+    private BlockDevice.WriteCache writeCacheOf(String queue) {
         return switch (readText(queue + "write_cache")) {
             case "write back" -> BlockDevice.WriteCache.VOLATILE;
             case "write through" -> BlockDevice.WriteCache.SAFE;
@@ -89,7 +89,7 @@ record BlockDeviceReader(SystemView system) {
      * Whether this is the pool of LVM's thin or VDO volumes, a separate VDO volume, or a SCSI disk
      * that reports thin provisioning.
      */
-    private boolean isThin(String disk) {
+    private boolean isThinProvisioned(String disk) {
         String uuid = readText(disk + "/dm/uuid");
         if (uuid.endsWith("-tpool") || uuid.endsWith("-vpool") || uuid.startsWith("VDO-")) {
             return true;
@@ -120,7 +120,7 @@ record BlockDeviceReader(SystemView system) {
     }
 
     /** The part of a path after its last slash. */
-    static String lastName(String path) {
+    static String baseName(String path) {
         return path.substring(path.lastIndexOf('/') + 1);
     }
 }

@@ -74,7 +74,7 @@ record DeviceRules(Findings findings) {
     }
 
     private void checkKind(BlockDevice device) {
-        if (device.isNamed("loop")) {
+        if (device.hasDriver("loop")) {
             findings.info(
                     "loop-device",
                     device.name()
@@ -83,13 +83,13 @@ record DeviceRules(Findings findings) {
                     "Each sync passes through two file systems.",
                     "Use a block device; if you need a loop device, set it up with losetup"
                             + " --direct-io=on.");
-        } else if (device.isNamed("ram") || device.isNamed("zram")) {
+        } else if (device.hasDriver("ram") || device.hasDriver("zram")) {
             findings.error(
                     "memory-device",
                     device.name() + " keeps its blocks in memory",
                     "This member loses all data when the machine stops.",
                     "Use it only for tests.");
-        } else if (device.isNamed("nbd") || device.isNamed("rbd") || device.isNamed("drbd")) {
+        } else if (device.hasDriver("nbd") || device.hasDriver("rbd") || device.hasDriver("drbd")) {
             reportNetworkDevice(device, /* protocolSuffix= */ "");
         } else if (device.sysPath().contains("/session") && device.sysPath().contains("/target")) {
             reportNetworkDevice(device, " (iSCSI)");

@@ -29,10 +29,10 @@ record Ext4Reader(SystemView system) {
     private static final Pattern COUNT = Pattern.compile("(\\d{1,18}) (commits|ineligible)");
 
     Ext4Facts read(Path directory, Mount mount, String device, KernelVersion kernel) {
-        String folder = "/proc/fs/ext4/" + device;
-        Optional<String> effective = system.text(folder + "/options");
+        String procDir = "/proc/fs/ext4/" + device;
+        Optional<String> effectiveOptions = system.text(procDir + "/options");
         List<String> options = new ArrayList<>(mount.options());
-        effective.ifPresent(text -> text.lines().map(String::strip).forEach(options::add));
+        effectiveOptions.ifPresent(text -> text.lines().map(String::strip).forEach(options::add));
         Optional<Ext4Superblock> superblock = superblock(mount, device);
 
         Optional<String> dataMode =
@@ -41,15 +41,16 @@ record Ext4Reader(SystemView system) {
                         .map(option -> option.substring("data=".length()))
                         .findFirst();
         // The effective options contain a data mode exactly when there is a journal.
-        boolean journal =
+        boolean hasJournal =
                 superblock
                         .map(Ext4Superblock::hasJournal)
-                        .orElse(effective.isEmpty() || dataMode.isPresent());
-        Verdict verdict = fastCommit(directory, folder, options, superblock, journal, kernel);
+                        .orElse(effectiveOptions.isEmpty() || dataMode.isPresent());
+        Verdict verdict =
+                detectFastCommit(directory, procDir, options, superblock, hasJournal, kernel);
         return new Ext4Facts(
                 verdict.state(),
                 verdict.evidence(),
-                journal,
+                hasJournal,
                 dataMode,
                 options,
                 superblock.map(Ext4Superblock::features).orElse(List.of()));
@@ -63,12 +64,12 @@ record Ext4Reader(SystemView system) {
 
     private record Verdict(FastCommit state, String evidence) {}
 
-    private Verdict fastCommit(
+    private Verdict detectFastCommit(
             Path directory,
-            String folder,
+            String procDir,
             List<String> options,
             Optional<Ext4Superblock> superblock,
-            boolean journal,
+            boolean hasJournal,
             KernelVersion kernel) {
         if (kernel.isKnown() && !kernel.hasFastCommit()) {
             return new Verdict(FastCommit.OFF, "kernel older than 5.10");
@@ -78,16 +79,16 @@ record Ext4Reader(SystemView system) {
             return new Verdict(on ? FastCommit.ON : FastCommit.OFF, "super block");
         }
         if (options.contains("fc_debug_force")) {
-            return new Verdict(FastCommit.ON, "option fc_debug_force in " + folder + "/options");
+            return new Verdict(FastCommit.ON, "option fc_debug_force in " + procDir + "/options");
         }
-        if (!journal) {
+        if (!hasJournal) {
             return new Verdict(FastCommit.OFF, "there is no journal");
         }
-        return byCounters(directory, folder + "/fc_info");
+        return detectByCounters(directory, procDir + "/fc_info");
     }
 
-    private Verdict byCounters(Path directory, String file) {
-        long before = syncsCounted(file);
+    private Verdict detectByCounters(Path directory, String file) {
+        long before = readCommitCount(file);
         if (before < 0) {
             return new Verdict(FastCommit.UNKNOWN, "neither super block nor counters readable");
         }
@@ -97,13 +98,13 @@ record Ext4Reader(SystemView system) {
         if (!system.syncSmallFile(directory)) {
             return new Verdict(FastCommit.UNKNOWN, "no commits in " + file + ", cannot write here");
         }
-        return syncsCounted(file) > 0
+        return readCommitCount(file) > 0
                 ? new Verdict(FastCommit.ON, "a sync counted in " + file)
                 : new Verdict(FastCommit.OFF, "a sync not counted in " + file);
     }
 
     /** Number of fast and ineligible commits since the mount, or -1 if the kernel does not tell. */
-    private long syncsCounted(String file) {
+    private long readCommitCount(String file) {
         Optional<String> info = system.text(file);
         if (info.isEmpty()) {
             return -1;

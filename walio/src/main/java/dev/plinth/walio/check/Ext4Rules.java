@@ -1,8 +1,8 @@
 package dev.plinth.walio.check;
 
 /**
- * The rules of the storage check for ext4. They add findings about the journal, its modes, and fast
- * commit, with which the journal records small changes instead of whole blocks. Each finding has an
+ * The rules of the storage check for ext4. They add findings about the journal, its modes, and the
+ * feature "fast commit", which journals small changes instead of whole blocks. Each finding has an
  * id, a fact, its consequence and a remedy.
  */
 record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
@@ -37,9 +37,10 @@ record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
                 "Remove the option if other programs use this file system.");
     }
 
-    private void reportIfOptionSet(String option, String check, String consequence, String remedy) {
+    private void reportIfOptionSet(
+            String option, String findingId, String consequence, String remedy) {
         if (facts.hasOption(option)) {
-            findings.info(check, "mount option " + option, consequence, remedy);
+            findings.info(findingId, "mount option " + option, consequence, remedy);
         }
     }
 

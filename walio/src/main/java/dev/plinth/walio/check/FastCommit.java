@@ -5,10 +5,13 @@ package dev.plinth.walio.check;
  * instead of whole blocks. Some kernels lose synced data with it.
  */
 public enum FastCommit {
-    /** On, according to the superblock, the kernel's options, or the commits it has counted. */
+    /**
+     * On, according to the superblock, the kernel's options, or the kernel's count of fast commits.
+     */
     ON,
     /**
-     * Off, according to the superblock, the missing journal, or a sync that left the counters at 0.
+     * Off: the superblock says so, the file system has no journal, or the kernel's count of fast
+     * commits is still 0 after a sync.
      */
     OFF,
     /** None of the sources that this process can read shows whether it is on. */

@@ -33,7 +33,9 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
         }
     }
 
-    /** Checks whether the log can write its blocks past the page cache. */
+    /**
+     * Checks whether the log can write its blocks with direct I/O, which bypasses the page cache.
+     */
     private void checkDirectWrites() {
         int alignment = facts.directAlignmentBytes();
         // A negative alignment is unknown, and 0 means that direct writes are not supported.

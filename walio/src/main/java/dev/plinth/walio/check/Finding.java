@@ -3,7 +3,7 @@ package dev.plinth.walio.check;
 import java.util.regex.Pattern;
 
 /**
- * One noteworthy fact about the storage below a path.
+ * One result of checking the file system and the device on which a path is stored.
  *
  * @param check stable name in lower case with dashes. It is the label of the metric {@code
  *     plinth_storage_warning} and the name used in the documentation

@@ -16,12 +16,12 @@ record HostRules(StorageFacts facts, Findings findings) {
     void apply() {
         long available = facts.space().availableBytes();
         long total = facts.space().totalBytes();
-        boolean fewSegments = available < SEGMENTS_MIN * SEGMENT_BYTES;
-        if (fewSegments || (total > 0 && available < total * FREE_SHARE_MIN)) {
+        boolean lacksRoomForSegments = available < SEGMENTS_MIN * SEGMENT_BYTES;
+        if (lacksRoomForSegments || (total > 0 && available < total * FREE_SHARE_MIN)) {
             findings.warning(
                     "low-space",
                     (available >> 20) + " MiB of " + (total >> 20) + " MiB are free",
-                    fewSegments
+                    lacksRoomForSegments
                             ? "This is less than three log segments. The member stops when it"
                                     + " cannot allocate the next one."
                             : "Above 90 % usage, allocation becomes slower, and the database may"

@@ -6,7 +6,9 @@ import java.util.Locale;
 public enum Level {
     /** Good to know; at most, something is slower. */
     INFO,
-    /** Availability, speed or a promise that we cannot verify is at risk. */
+    /**
+     * Availability or speed is at risk, or durability depends on something that we cannot verify.
+     */
     WARNING,
     /**
      * Acknowledged writes can be lost, or the member cannot run. With {@code --strict-storage}, the

@@ -75,6 +75,10 @@ public final class LinuxSystemView implements SystemView {
         }
     }
 
+    /**
+     * Returns the real path of {@code path} or, if that does not exist, of its nearest existing
+     * ancestor.
+     */
     @Override
     public Path existing(Path path) throws IOException {
         Path candidate = path.toAbsolutePath();
@@ -98,13 +102,13 @@ public final class LinuxSystemView implements SystemView {
      * name keeps concurrent checks apart. If a killed process has left a file of that name behind,
      * we reuse and delete it.
      */
-    private static Path probe(Path directory) {
+    private static Path probePath(Path directory) {
         return directory.resolve(PROBE_NAME + "-" + ProcessHandle.current().pid());
     }
 
     @Override
     public int directAlignment(Path directory) {
-        Path probe = probe(directory);
+        Path probe = probePath(directory);
         try {
             try (DiskFile file =
                     disk.open(probe, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE)) {
@@ -119,7 +123,7 @@ public final class LinuxSystemView implements SystemView {
 
     @Override
     public boolean syncSmallFile(Path directory) {
-        Path probe = probe(directory);
+        Path probe = probePath(directory);
         try (Arena arena = Arena.ofConfined()) {
             try (DiskFile file =
                     disk.open(

@@ -36,11 +36,11 @@ final class MountTable {
     }
 
     /** The mount that contains a path. The path must be absolute and free of symbolic links. */
-    Optional<Mount> of(String path) {
+    Optional<Mount> mountContaining(String path) {
         Mount best = null;
         for (Mount mount : mounts) {
             // If two mounts have the same mount point, the later one hides the earlier one.
-            if (isBelow(path, mount.mountPoint())
+            if (isAtOrBelow(path, mount.mountPoint())
                     && (best == null
                             || mount.mountPoint().length() >= best.mountPoint().length())) {
                 best = mount;
@@ -49,7 +49,7 @@ final class MountTable {
         return Optional.ofNullable(best);
     }
 
-    private static boolean isBelow(String path, String mountPoint) {
+    private static boolean isAtOrBelow(String path, String mountPoint) {
         if (mountPoint.equals("/")) {
             return path.startsWith("/");
         }

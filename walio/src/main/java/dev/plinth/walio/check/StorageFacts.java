@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Facts about the storage below a path.
+ * Facts about the file system and the device on which a path is stored.
  *
  * @param path the path itself or its nearest existing parent, without symbolic links
  * @param kernel the running kernel
@@ -13,7 +13,8 @@ import java.util.Optional;
  * @param kind the type of file system
  * @param space its size and free space
  * @param ext4 details, if it is an ext4
- * @param device the block device directly below; empty for network, memory and stacked file systems
+ * @param device the block device that directly holds the file system; empty for network, memory and
+ *     stacked file systems
  * @param directAlignmentBytes required alignment for direct writes; 0 if they are not supported, -1
  *     if unknown
  * @param swapUsedBytes how much of the machine's memory is swapped out

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Checks the storage below a path for known problems.
+ * Checks the file system and the device that hold a path for known problems.
  *
  * <p>The server calls it once at start for the data directory and once for the directory of the
  * write-ahead log, before writing anything. The directories need not exist yet. It takes
@@ -32,29 +32,29 @@ public final class StorageInspector {
      * @throws IOException if not even {@code statfs} works there
      */
     public StorageReport inspect(Path path) throws IOException {
-        StorageFacts facts = facts(system.existing(path));
+        StorageFacts facts = collectFacts(system.existing(path));
         Findings findings = new Findings();
-        judge(facts, findings);
-        followLoops(facts, findings);
+        applyRules(facts, findings);
+        checkBelowLoopDevices(facts, findings);
         return new StorageReport(facts, findings.sorted());
     }
 
-    private StorageFacts facts(Path path) throws IOException {
+    private StorageFacts collectFacts(Path path) throws IOException {
         KernelVersion kernel =
                 KernelVersion.parse(system.text("/proc/sys/kernel/osrelease").orElse("unknown"));
         FileSystemStatus space = system.fileSystem(path);
         Optional<Mount> mount =
                 MountTable.parse(system.text("/proc/self/mountinfo").orElse(""))
-                        .of(path.toString());
+                        .mountContaining(path.toString());
         FileSystemKind kind =
                 FileSystemKind.of(mount.map(Mount::type).orElse(""), space.typeMagic());
         BlockDeviceReader devices = new BlockDeviceReader(system);
-        Optional<BlockDevice> device = mount.flatMap(devices::below);
+        Optional<BlockDevice> device = mount.flatMap(devices::deviceOf);
         Optional<Ext4Facts> ext4 = Optional.empty();
         if (kind == FileSystemKind.EXT4 && mount.isPresent()) {
             String name =
                     device.map(BlockDevice::name)
-                            .orElse(BlockDeviceReader.lastName(mount.get().source()));
+                            .orElse(BlockDeviceReader.baseName(mount.get().source()));
             ext4 = Optional.of(new Ext4Reader(system).read(path, mount.get(), name, kernel));
         }
         return new StorageFacts(
@@ -70,7 +70,7 @@ public final class StorageInspector {
     }
 
     /** Applies all rules to the facts, and collects their findings. */
-    private static void judge(StorageFacts facts, Findings findings) {
+    private static void applyRules(StorageFacts facts, Findings findings) {
         new FileSystemRules(facts, findings).apply();
         facts.ext4().ifPresent(ext4 -> new Ext4Rules(facts, ext4, findings).apply());
         facts.device().ifPresent(device -> new DeviceRules(findings).apply(device));
@@ -81,7 +81,7 @@ public final class StorageInspector {
      * A loop device is only as good as the file system that contains its file, so this method adds
      * that file system's errors and warnings to {@code findings}.
      */
-    private void followLoops(StorageFacts outer, Findings findings) throws IOException {
+    private void checkBelowLoopDevices(StorageFacts outer, Findings findings) throws IOException {
         StorageFacts facts = outer;
         for (int depth = 0; depth < LOOP_DEPTH_MAX; depth++) {
             Optional<BlockDevice> loop = facts.device().filter(d -> d.backingFile().isPresent());
@@ -89,9 +89,9 @@ public final class StorageInspector {
                 return;
             }
             Path file = Path.of(loop.get().backingFile().get());
-            facts = facts(system.existing(file));
+            facts = collectFacts(system.existing(file));
             Findings below = new Findings();
-            judge(facts, below);
+            applyRules(facts, below);
             for (Finding finding : below.sorted()) {
                 if (finding.level() != Level.INFO) {
                     findings.add(markAsBelowLoop(loop.get(), finding));

@@ -27,8 +27,10 @@ public record StorageReport(StorageFacts facts, List<Finding> findings) {
     }
 
     /** Findings of this level or worse. */
-    public List<Finding> findings(Level least) {
-        return findings.stream().filter(finding -> finding.level().compareTo(least) >= 0).toList();
+    public List<Finding> findings(Level minLevel) {
+        return findings.stream()
+                .filter(finding -> finding.level().compareTo(minLevel) >= 0)
+                .toList();
     }
 
     /** The facts as one line for the log. */

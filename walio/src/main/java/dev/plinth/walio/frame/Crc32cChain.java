@@ -8,12 +8,12 @@ import java.util.zip.CRC32C;
  * The log's running CRC-32C, which can resume from a value that another file or process reached.
  * Only one thread may use a chain.
  *
- * <p>The JDK's {@link CRC32C} uses the CPU's crc instructions, but always starts from value 0. We
- * can still set another one: four input bytes replace the whole 32-bit register, so for each value
- * there are four bytes that lead to it from the start. {@link #seed} computes them and feeds them
- * in.
+ * <p>The JDK's {@link CRC32C} uses the CPU's crc instructions, but always starts from value 0.
+ * There is a way around that: for any 32-bit value, there are four input bytes whose CRC is that
+ * value. {@link #seed} computes these bytes and feeds them in.
  *
- * <p>The register contains the inverted value. So it starts with all bits set.
+ * <p>The CRC's internal state, the <em>register</em>, is the inverted value. So it starts with all
+ * bits set.
  *
  * <p>Allocates nothing and takes about 0.1 ns per byte.
  */

@@ -44,13 +44,13 @@ public final class Frame {
     private Frame() {}
 
     /** Encodes the length word for a record of this size. */
-    public static long word(long recordBytes) {
-        long pad = padding(recordBytes);
+    public static long lengthWord(long recordBytes) {
+        long pad = paddingFor(recordBytes);
         return pad == 0 ? recordBytes : recordBytes | (0x80L | pad) << 56;
     }
 
     /** How many zeros follow a record of this size. */
-    public static int padding(long recordBytes) {
+    public static int paddingFor(long recordBytes) {
         return (int) (-recordBytes & 7);
     }
 
@@ -60,7 +60,7 @@ public final class Frame {
     }
 
     /** Extracts the padding from a length word. The caller must check that it fits the size. */
-    public static int padBytes(long word) {
+    public static int declaredPadding(long word) {
         return word < 0 ? (int) (word >>> 56) & 7 : 0;
     }
 }

@@ -13,17 +13,21 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes records of the write-ahead log as {@linkplain Frame frames}, and holds them until they
- * are written. Its block-aligned native memory mirrors the end of a segment. Byte 0 of the buffer,
- * which moves forward in the memory after each commit, corresponds to a block boundary in the file,
- * and the first bytes may be the already durable part of that block. After {@link #padToBlock},
- * everything between the last frame and the next block boundary is zero. Only one thread may use a
- * buffer.
+ * are written. Its block-aligned native memory mirrors the end of a segment. Only one thread may
+ * use a buffer.
  *
- * <p>A record's bytes are copied once, then read once for the crc while still in the CPU cache. For
- * one record in 16, the crc has a shorter encoding and the data moves by a byte. Nothing is
- * allocated, except when the buffer grows. It reaches its capacity only when a batch needs that: in
- * one step, or by doubling if it is {@linkplain #elastic elastic}. It grows further for a record
- * that is larger, and shrinks again afterwards if it takes more than 16 MiB.
+ * <p>The content starts at a block boundary of the file, so its first bytes may be durable already.
+ * After each commit, the start of the content moves forward in the memory, past the full blocks.
+ * After {@link #padToBlock}, everything between the last frame and the next block boundary is zero.
+ *
+ * <p>A record's bytes are copied once, then read once for the crc while still in the CPU cache. The
+ * buffer leaves five bytes for the crc's varint, which precedes the data. One crc in 16 is below
+ * 2^28 and needs fewer, so the data then moves to close the gap.
+ *
+ * <p>Nothing is allocated, except when the memory grows. The memory starts small, and grows to the
+ * buffer's capacity when a batch needs that. An ordinary buffer grows in one step, and an
+ * {@linkplain #elastic elastic} one doubles. For a record that exceeds the capacity, the memory
+ * grows further. If it then takes more than 16 MiB, it shrinks again afterwards.
  */
 public final class FrameBuffer {
     /** The unit of writes. If direct writes would need larger blocks, we do not use them. */
@@ -32,11 +36,11 @@ public final class FrameBuffer {
     private static final ValueLayout.OfLong WORD = ValueLayout.JAVA_LONG.withOrder(LITTLE_ENDIAN);
 
     /** A buffer that grew for a large record keeps at most this size. */
-    private static final int RETAINED_MAX = 16 << 20;
+    private static final int RETAINED_BYTES_MAX = 16 << 20;
 
     /**
-     * How far byte 0 advances before the last block is moved back to the start of the memory.
-     * Moving it after each commit would copy half of a typical record once more.
+     * How far the start of the content advances before the content is moved back to the start of
+     * the memory. Moving it after each commit would copy half of a typical record once more.
      */
     private static final int SLIDE_BYTES = 128 << 10;
 
@@ -44,14 +48,13 @@ public final class FrameBuffer {
 
     private static final int CRC_VARINT_MAX = 5;
 
-    /** An elastic buffer begins with this size. */
-    private static final int SMALL_BYTES = 8 * BLOCK;
+    private static final int ELASTIC_INITIAL_BYTES = 8 * BLOCK;
 
     /**
-     * A buffer that is not elastic begins with this size, so that byte 0 has room to advance by
-     * {@link #SLIDE_BYTES}.
+     * A buffer that is not elastic begins with this size, so that its content has room to advance
+     * by {@link #SLIDE_BYTES}.
      */
-    private static final int FIRST_BYTES = 2 * SLIDE_BYTES;
+    private static final int INITIAL_BYTES = 2 * SLIDE_BYTES;
 
     // The protobuf tags of walpb.Record's fields: field number and wire type.
     private static final byte TAG_TYPE = 0x08;
@@ -65,7 +68,7 @@ public final class FrameBuffer {
      */
     private static final int OVERHEAD_MAX = Frame.WORD_BYTES + 2 + 1 + CRC_VARINT_MAX + 1 + 5 + 7;
 
-    private final Crc32cChain chain;
+    private final Crc32cChain runningCrc;
     private final int normalCapacity;
 
     /** Owns the memory of an elastic buffer. The garbage collector frees that of others. */
@@ -74,17 +77,14 @@ public final class FrameBuffer {
     private MemorySegment memory;
     private ByteBuffer view;
 
-    /**
-     * Where the last frame ends in the memory. Unlike {@link #tail()}, it counts from the start of
-     * the memory and not from byte 0.
-     */
-    private int tail;
+    /** The offset in the memory at which the last frame ends. */
+    private int contentEnd;
 
-    /** Where byte 0 is in the memory; a block boundary. */
-    private int firstBlockAt;
+    /** The offset in the memory at which the content starts; a block boundary. */
+    private int contentStart;
 
     /**
-     * Caches the slice of the memory for each value of {@link #firstBlockAt}, so that a commit
+     * Caches the slice of the memory for each value of {@link #contentStart}, so that a commit
      * allocates nothing.
      */
     private final @Nullable MemorySegment[] slices = new MemorySegment[SLIDE_BYTES / BLOCK];
@@ -94,8 +94,8 @@ public final class FrameBuffer {
      *
      * @param capacity how many bytes a batch may have; a multiple of {@link #BLOCK}
      */
-    public FrameBuffer(Crc32cChain chain, int capacity) {
-        this(chain, capacity, /* arena= */ null);
+    public FrameBuffer(Crc32cChain runningCrc, int capacity) {
+        this(runningCrc, capacity, /* arena= */ null);
     }
 
     /** Creates a buffer that begins small, and must be {@linkplain #free freed}. */
@@ -103,33 +103,33 @@ public final class FrameBuffer {
         return new FrameBuffer(chain, capacity, Arena.ofShared());
     }
 
-    private FrameBuffer(Crc32cChain chain, int capacity, @Nullable Arena arena) {
+    private FrameBuffer(Crc32cChain runningCrc, int capacity, @Nullable Arena arena) {
         if (capacity < 2 * BLOCK || capacity % BLOCK != 0) {
             throw new IllegalArgumentException("capacity " + capacity);
         }
-        this.chain = chain;
+        this.runningCrc = runningCrc;
         this.normalCapacity = capacity;
         this.arena = arena;
         this.memory =
                 arena == null
-                        ? Arena.ofAuto().allocate(Math.min(capacity, FIRST_BYTES), BLOCK)
-                        : arena.allocate(Math.min(capacity, SMALL_BYTES), BLOCK);
+                        ? Arena.ofAuto().allocate(Math.min(capacity, INITIAL_BYTES), BLOCK)
+                        : arena.allocate(Math.min(capacity, ELASTIC_INITIAL_BYTES), BLOCK);
         this.view = memory.asByteBuffer();
     }
 
-    /** The buffer's memory from byte 0 on; valid until the next record is added. */
-    public MemorySegment memory() {
-        MemorySegment slice = slices[firstBlockAt / BLOCK];
+    /** The memory from the start of the content on; valid until the next record is added. */
+    public MemorySegment content() {
+        MemorySegment slice = slices[contentStart / BLOCK];
         if (slice == null) {
-            slice = memory.asSlice(firstBlockAt);
-            slices[firstBlockAt / BLOCK] = slice;
+            slice = memory.asSlice(contentStart);
+            slices[contentStart / BLOCK] = slice;
         }
         return slice;
     }
 
     /** Number of bytes in use, including the durable part of the first block. */
-    public int tail() {
-        return tail - firstBlockAt;
+    public int usedBytes() {
+        return contentEnd - contentStart;
     }
 
     /**
@@ -137,36 +137,36 @@ public final class FrameBuffer {
      * free as a margin.
      */
     public boolean hasRoomFor(long dataBytes) {
-        return tail() + dataBytes + OVERHEAD_MAX <= normalCapacity - BLOCK;
+        return usedBytes() + dataBytes + OVERHEAD_MAX <= normalCapacity - BLOCK;
     }
 
-    /** Empties the buffer; the next frame starts at byte 0. */
+    /** Empties the buffer. */
     public void clear() {
         shrinkIfOversized(/* keptBytes= */ 0);
-        firstBlockAt = 0;
-        tail = 0;
+        contentStart = 0;
+        contentEnd = 0;
     }
 
     /** Loads bytes that the file already contains, starting at a block boundary. */
     public void load(MemorySegment bytes) {
         clear();
-        tail = Math.toIntExact(bytes.byteSize());
-        MemorySegment.copy(bytes, 0, memory, 0, tail);
+        contentEnd = Math.toIntExact(bytes.byteSize());
+        MemorySegment.copy(bytes, 0, memory, 0, contentEnd);
     }
 
-    /** Adds a crc record with the running value. This does not change the chain. */
+    /** Adds a crc record with the current value of the running crc, which stays unchanged. */
     public void putCrcRecord() {
         ensureRoom(/* dataBytes= */ 0);
-        int crc = chain.value();
+        int crc = runningCrc.value();
         long crcField = Integer.toUnsignedLong(crc);
-        int start = tail;
+        int start = contentEnd;
         // The type's tag and value, the crc's tag, and the crc.
         long recordBytes = 2L + 1 + Varint.size(crcField);
         long at = (long) start + Frame.WORD_BYTES;
         memory.set(ValueLayout.JAVA_BYTE, at++, TAG_TYPE);
         memory.set(ValueLayout.JAVA_BYTE, at++, (byte) Frame.TYPE_CRC);
         memory.set(ValueLayout.JAVA_BYTE, at++, TAG_CRC);
-        finish(start, Varint.put(memory, at, crcField), recordBytes);
+        finishFrame(start, Varint.put(memory, at, crcField), recordBytes);
     }
 
     public void put(int type, byte[] data, int offset, int length) {
@@ -200,7 +200,7 @@ public final class FrameBuffer {
         ensureRoom(length);
         // Before the data come the length word, the type's tag and value, the crc's tag and value,
         // and the data's tag and length.
-        return tail + Frame.WORD_BYTES + 2 + 1 + CRC_VARINT_MAX + 1 + Varint.size(length);
+        return contentEnd + Frame.WORD_BYTES + 2 + 1 + CRC_VARINT_MAX + 1 + Varint.size(length);
     }
 
     /**
@@ -208,13 +208,13 @@ public final class FrameBuffer {
      * fields around it.
      */
     private void completeRecord(int type, int copiedTo, int length) {
-        long crc = Integer.toUnsignedLong(chain.update(view, copiedTo, length));
+        long crc = Integer.toUnsignedLong(runningCrc.update(view, copiedTo, length));
         int crcBytes = Varint.size(crc);
         int dataAt = copiedTo - (CRC_VARINT_MAX - crcBytes);
         if (dataAt != copiedTo) {
             MemorySegment.copy(memory, copiedTo, memory, dataAt, length);
         }
-        int start = tail;
+        int start = contentEnd;
         long recordBytes = (long) dataAt + length - start - Frame.WORD_BYTES;
         long at = (long) start + Frame.WORD_BYTES;
         memory.set(ValueLayout.JAVA_BYTE, at++, TAG_TYPE);
@@ -224,25 +224,25 @@ public final class FrameBuffer {
         memory.set(ValueLayout.JAVA_BYTE, at++, TAG_DATA);
         at = Varint.put(memory, at, length);
         Check.that(at == dataAt, "a record's head ends at %d instead of %d", at, dataAt);
-        finish(start, (long) dataAt + length, recordBytes);
+        finishFrame(start, (long) dataAt + length, recordBytes);
     }
 
-    /** Writes a frame's length word and padding, and moves the tail behind the frame. */
-    private void finish(int start, long end, long recordBytes) {
-        memory.set(WORD, start, Frame.word(recordBytes));
+    /** Writes a frame's length word and padding, and makes the frame part of the content. */
+    private void finishFrame(int start, long end, long recordBytes) {
+        memory.set(WORD, start, Frame.lengthWord(recordBytes));
         long at = end;
-        for (int pad = Frame.padding(recordBytes); pad > 0; pad--) {
+        for (int pad = Frame.paddingFor(recordBytes); pad > 0; pad--) {
             memory.set(ValueLayout.JAVA_BYTE, at++, (byte) 0);
         }
-        tail = Math.toIntExact(at);
-        Check.that((tail & 7) == 0, "a record ends at the unaligned offset %d", tail);
+        contentEnd = Math.toIntExact(at);
+        Check.that((contentEnd & 7) == 0, "a record ends at the unaligned offset %d", contentEnd);
     }
 
     private void ensureRoom(int dataBytes) {
-        if ((long) tail + dataBytes + OVERHEAD_MAX > memory.byteSize() - BLOCK) {
+        if ((long) contentEnd + dataBytes + OVERHEAD_MAX > memory.byteSize() - BLOCK) {
             moveToStart();
         }
-        long needed = (long) tail + dataBytes + OVERHEAD_MAX;
+        long needed = (long) contentEnd + dataBytes + OVERHEAD_MAX;
         if (needed > memory.byteSize() - BLOCK) {
             long capacity = (needed + 2L * BLOCK - 1) / BLOCK * BLOCK;
             if (capacity > Integer.MAX_VALUE - BLOCK) {
@@ -251,45 +251,46 @@ public final class FrameBuffer {
             }
             // Only an elastic buffer frees its old memory at once. Any other buffer would leave it
             // to the garbage collector, so it grows to its capacity in one step.
-            long step =
+            long grownBytes =
                     arena == null
                             ? normalCapacity
                             : Math.min(2 * memory.byteSize(), normalCapacity);
-            replaceMemory((int) Math.max(capacity, step), tail);
+            replaceMemory((int) Math.max(capacity, grownBytes), contentEnd);
         }
     }
 
     /** Writes zeros from the last frame to the next block boundary. Returns that boundary. */
     public int padToBlock() {
-        int border = (tail + BLOCK - 1) / BLOCK * BLOCK;
-        MemorySegment.copy(ZEROS, 0, memory, ValueLayout.JAVA_BYTE, tail, border - tail);
-        return border - firstBlockAt;
+        int blockEnd = (contentEnd + BLOCK - 1) / BLOCK * BLOCK;
+        MemorySegment.copy(
+                ZEROS, 0, memory, ValueLayout.JAVA_BYTE, contentEnd, blockEnd - contentEnd);
+        return blockEnd - contentStart;
     }
 
     /**
      * Call this when everything is durable. Keeps only the last, partly filled block and returns
      * how many bytes it dropped before it.
      */
-    public int keepTailBlock() {
-        int dropped = tail() / BLOCK * BLOCK;
-        firstBlockAt += dropped;
-        if (firstBlockAt >= SLIDE_BYTES) {
+    public int dropFullBlocks() {
+        int dropped = usedBytes() / BLOCK * BLOCK;
+        contentStart += dropped;
+        if (contentStart >= SLIDE_BYTES) {
             moveToStart();
-            shrinkIfOversized(tail);
+            shrinkIfOversized(contentEnd);
         }
         return dropped;
     }
 
     private void moveToStart() {
-        if (firstBlockAt > 0) {
-            tail -= firstBlockAt;
-            MemorySegment.copy(memory, firstBlockAt, memory, 0, tail);
-            firstBlockAt = 0;
+        if (contentStart > 0) {
+            contentEnd -= contentStart;
+            MemorySegment.copy(memory, contentStart, memory, 0, contentEnd);
+            contentStart = 0;
         }
     }
 
     private void shrinkIfOversized(int keptBytes) {
-        if (memory.byteSize() > Math.max(normalCapacity, RETAINED_MAX)) {
+        if (memory.byteSize() > Math.max(normalCapacity, RETAINED_BYTES_MAX)) {
             replaceMemory(normalCapacity, keptBytes);
         }
     }
@@ -313,11 +314,11 @@ public final class FrameBuffer {
         }
     }
 
-    /** Gives back what an elastic buffer has grown by. Call this after {@link #keepTailBlock}. */
+    /** Shrinks an elastic buffer to its initial size. Call this after {@link #dropFullBlocks}. */
     public void shrink() {
-        if (arena != null && memory.byteSize() > SMALL_BYTES) {
+        if (arena != null && memory.byteSize() > ELASTIC_INITIAL_BYTES) {
             moveToStart();
-            replaceMemory(SMALL_BYTES, tail);
+            replaceMemory(ELASTIC_INITIAL_BYTES, contentEnd);
         }
     }
 

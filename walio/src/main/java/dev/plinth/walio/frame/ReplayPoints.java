@@ -5,8 +5,8 @@ import java.util.List;
 
 /**
  * Remembers places in the current log segment at which a replay may begin, about one for each MiB.
- * When the log is closed, it reports one of them, so that a process that takes over can skip the
- * records before it. Only the log writer uses this.
+ * Closing the log reports one of these places, so that a process that takes over can skip the
+ * earlier records. Only the log writer uses this.
  */
 public final class ReplayPoints {
     private static final long GAP_BYTES = 1 << 20;
@@ -22,17 +22,17 @@ public final class ReplayPoints {
     }
 
     private final List<Point> points = new ArrayList<>();
-    private long nextOffset;
-    private long stateOffset;
+    private long nextPointOffset;
+    private long hardStateOffset;
 
     /**
      * Notes that the log has reached a place between two records. Keeps the place if it is far
      * enough from the last one.
      */
-    public void passed(long offset, int crc, long lastIndex) {
-        if (offset >= nextOffset) {
+    public void recordPosition(long offset, int crc, long lastIndex) {
+        if (offset >= nextPointOffset) {
             points.add(new Point(offset, crc, lastIndex));
-            nextOffset = offset + GAP_BYTES;
+            nextPointOffset = offset + GAP_BYTES;
         }
     }
 
@@ -40,15 +40,15 @@ public final class ReplayPoints {
      * Records the offset of the newest hard state, which a replay must not skip. Call this for each
      * hard state.
      */
-    public void stateAt(long offset) {
-        stateOffset = offset;
+    public void recordHardStateAt(long offset) {
+        hardStateOffset = offset;
     }
 
     /** Forgets all points. Call this when another segment begins. */
     public void clear() {
         points.clear();
-        nextOffset = 0;
-        stateOffset = 0;
+        nextPointOffset = 0;
+        hardStateOffset = 0;
     }
 
     /**
@@ -57,7 +57,7 @@ public final class ReplayPoints {
      */
     public Point forMark(long markIndex) {
         for (Point point : points.reversed()) {
-            if (point.offset() <= stateOffset
+            if (point.offset() <= hardStateOffset
                     && Long.compareUnsigned(point.lastIndex(), markIndex) <= 0) {
                 return point;
             }

@@ -5,7 +5,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The limit on this process's address space, which {@code ulimit -v} and systemd's LimitAS set. */
+/**
+ * Decides how much of a file may be mapped in advance, given the limit on this process's address
+ * space. {@code ulimit -v} and systemd's LimitAS set that limit.
+ */
 public final class AddressSpace {
     private static final String LIMIT_LABEL = "Max address space";
 
@@ -18,9 +21,9 @@ public final class AddressSpace {
     private AddressSpace() {}
 
     /**
-     * Returns how many of the wanted bytes a file may map before it needs them. Under a limit, that
-     * is at most half of the address space that remains beside the JVM itself, because the heap and
-     * the key index need the other half.
+     * Returns how many of the wanted bytes may be mapped in advance, as room for a file to grow.
+     * Under a limit, that is at most half of the address space that the JVM itself leaves, because
+     * the heap and the key index need the other half.
      */
     public static long affordableBytes(long wanted) {
         return Math.min(wanted, Math.max(0, LIMIT_BYTES - JVM_BYTES) / 2);

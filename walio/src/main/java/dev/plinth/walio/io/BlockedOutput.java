@@ -7,9 +7,9 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Detects that nobody reads the standard output or error of this process any more, and ends the
- * process in that case. The JVM cannot end it then: even {@link Runtime#halt} first waits until the
- * JVM's own log is written. Any thread may use this class.
+ * Detects that nobody reads the standard output or error of this process any more, and offers ways
+ * to end the process in that case. The JVM's own ways would hang: even {@link Runtime#halt} first
+ * waits until the JVM's log is written. Thread-safe.
  */
 public final class BlockedOutput {
     private static final int STANDARD_OUTPUT = 1;
@@ -17,7 +17,7 @@ public final class BlockedOutput {
     private static final short POLLOUT = 4;
 
     /** A reader that is only slow makes room within this time. */
-    private static final int PATIENCE_MILLIS = 500;
+    private static final int POLL_TIMEOUT_MILLIS = 500;
 
     private BlockedOutput() {}
 
@@ -28,14 +28,15 @@ public final class BlockedOutput {
 
     private static boolean isBlocked(int descriptor) {
         try (Arena arena = Arena.ofConfined()) {
-            // A struct pollfd: the descriptor, and the event to wait for. For this one structure,
-            // poll returns 0 if no write has become possible in time.
+            // A struct pollfd: the descriptor, and the event to wait for. poll gets one such
+            // structure, and returns 0 if no write has become possible in time.
             MemorySegment pollfd = arena.allocate(JAVA_INT, 2);
             pollfd.set(JAVA_INT, 0, descriptor);
             pollfd.set(JAVA_SHORT, Integer.BYTES, POLLOUT);
             return (int)
                             CFunction.named("poll")
-                                    .callWith(pollfd, pollfd.address(), 1, PATIENCE_MILLIS, 0)
+                                    .callWithMemory(
+                                            pollfd, pollfd.address(), 1, POLL_TIMEOUT_MILLIS, 0)
                     == 0;
         }
     }

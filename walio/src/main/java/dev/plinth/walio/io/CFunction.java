@@ -92,19 +92,19 @@ record CFunction(MemorySegment address) {
     }
 
     /** Acts like a call that a sandbox has refused: sets errno to EPERM, and returns -1. */
-    static int refuse() {
+    static int failWithEperm() {
         CAPTURE.get().set(JAVA_INT, 0, Errno.EPERM.number());
         return -1;
     }
 
-    /** Calls a function without pointers to memory of an arena. Pass 0 for unused arguments. */
+    /** Calls a function whose arguments do not point into an arena. Pass 0 for unused arguments. */
     long call(long a, long b, long c, long d) {
-        return callWith(MemorySegment.NULL, a, b, c, d, 0, 0, 0);
+        return callWithMemory(MemorySegment.NULL, a, b, c, d, 0, 0, 0);
     }
 
     /** Calls a function with up to four arguments, some of which point into {@code memory}. */
-    long callWith(MemorySegment memory, long a, long b, long c, long d) {
-        return callWith(memory, a, b, c, d, 0, 0, 0);
+    long callWithMemory(MemorySegment memory, long a, long b, long c, long d) {
+        return callWithMemory(memory, a, b, c, d, 0, 0, 0);
     }
 
     /**
@@ -114,7 +114,8 @@ record CFunction(MemorySegment address) {
      *     arena. The linker checks that it is native memory which this thread may use, and nobody
      *     can close its arena during the call.
      */
-    long callWith(MemorySegment memory, long a, long b, long c, long d, long e, long f, long g) {
+    long callWithMemory(
+            MemorySegment memory, long a, long b, long c, long d, long e, long f, long g) {
         try {
             return (long) CALL.invokeExact(address, CAPTURE.get(), a, b, c, d, e, f, g, memory);
         } catch (RuntimeException | Error rejected) {

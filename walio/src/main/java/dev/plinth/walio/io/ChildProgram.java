@@ -23,9 +23,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A program that this process has started. Unlike {@link Process}, it can distinguish two ends: a
- * signal has killed the program, or the program has exited with the code 128 plus a signal's
- * number.
+ * A program that this process has started. Unlike {@link Process}, it can tell whether a signal has
+ * killed the program, or the program itself has exited with the code 128 plus a signal's number.
  *
  * @param pid its process id
  * @param output what it writes to its standard output; the caller closes it
@@ -46,7 +45,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     private static final int SIGCHLD = 17;
 
     /** POSIX_SPAWN_SETSIGDEF and POSIX_SPAWN_SETSIGMASK. */
-    private static final short SETS_SIGNALS = 0x04 | 0x08;
+    private static final short SPAWN_SIGNAL_FLAGS = 0x04 | 0x08;
 
     /**
      * The signals that get their default action back in the program. As in Go, SIGHUP and SIGINT
@@ -71,11 +70,11 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
      * Starts a program. It inherits the standard input and the working directory.
      *
      * @param file the program; a script without an interpreter runs in a shell
-     * @param words its arguments, beginning with its name
+     * @param arguments its arguments, beginning with its name
      * @param environment its variables in the form {@code NAME=value}
      * @throws PosixException if it does not start
      */
-    public static ChildProgram start(Path file, List<byte[]> words, List<byte[]> environment)
+    public static ChildProgram start(Path file, List<byte[]> arguments, List<byte[]> environment)
             throws IOException {
         try (Pipe output = Pipe.open(file);
                 Pipe errors = Pipe.open(file)) {
@@ -83,7 +82,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 int pid =
                         startProcess(
                                 file,
-                                words,
+                                arguments,
                                 environment,
                                 new Redirection(output.writeEnd(), errors.writeEnd()));
                 return new ChildProgram(pid, output.reader(), errors.reader());
@@ -100,8 +99,8 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
      * input. The streams of the result are empty. The parameters are those of {@link #start}.
      */
     public static ChildProgram startAttached(
-            Path file, List<byte[]> words, List<byte[]> environment) throws IOException {
-        int pid = startProcess(file, words, environment, /* redirection= */ null);
+            Path file, List<byte[]> arguments, List<byte[]> environment) throws IOException {
+        int pid = startProcess(file, arguments, environment, /* redirection= */ null);
         return new ChildProgram(pid, InputStream.nullInputStream(), InputStream.nullInputStream());
     }
 
@@ -114,17 +113,17 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
      */
     private static int startProcess(
             Path file,
-            List<byte[]> words,
+            List<byte[]> arguments,
             List<byte[]> environment,
             @Nullable Redirection redirection)
             throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment pid = arena.allocate(JAVA_INT);
             MemorySegment variables = cStringArray(arena, environment);
-            int error = spawn(arena, pid, file, words, variables, redirection);
+            int error = spawn(arena, pid, file, arguments, variables, redirection);
             if (error == ENOEXEC) {
                 // The kernel does not know the file's format, so run it as "sh FILE ARGUMENTS".
-                List<byte[]> script = new ArrayList<>(words);
+                List<byte[]> script = new ArrayList<>(arguments);
                 script.set(0, bytes(file));
                 script.addFirst(bytes(Path.of("sh")));
                 error = spawn(arena, pid, Path.of("/bin/sh"), script, variables, redirection);
@@ -152,10 +151,11 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                     throw new PosixException("waitpid", Path.of("" + pid), error);
                 }
             }
-            int ended = status.get(JAVA_INT, 0);
-            return new End((ended >> EXIT_CODE_SHIFT) & EXIT_CODE_MASK, ended & SIGNAL_MASK);
+            int waitStatus = status.get(JAVA_INT, 0);
+            return new End(
+                    (waitStatus >> EXIT_CODE_SHIFT) & EXIT_CODE_MASK, waitStatus & SIGNAL_MASK);
         } catch (Throwable e) {
-            throw unexpected(e);
+            throw asIoExceptionOrThrow(e);
         }
     }
 
@@ -167,7 +167,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
             Arena arena,
             MemorySegment pid,
             Path file,
-            List<byte[]> words,
+            List<byte[]> arguments,
             MemorySegment environment,
             @Nullable Redirection redirection)
             throws IOException {
@@ -226,7 +226,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
             var _ =
                     (int)
                             function("posix_spawnattr_setflags", ADDRESS, JAVA_SHORT)
-                                    .invokeExact(attributes, SETS_SIGNALS);
+                                    .invokeExact(attributes, SPAWN_SIGNAL_FLAGS);
             int error =
                     (int)
                             function(
@@ -242,7 +242,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                                             cString(arena, bytes(file)),
                                             actions,
                                             attributes,
-                                            cStringArray(arena, words),
+                                            cStringArray(arena, arguments),
                                             environment);
             var _ =
                     (int)
@@ -250,7 +250,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                                     .invokeExact(actions);
             return error;
         } catch (Throwable e) {
-            throw unexpected(e);
+            throw asIoExceptionOrThrow(e);
         }
     }
 
@@ -279,10 +279,10 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     }
 
     /**
-     * Returns a failure that is an {@link IOException}, for the caller to throw. Any other failure
-     * is thrown here, unchecked.
+     * If the failure is an {@link IOException}, returns it for the caller to throw. Otherwise
+     * throws it as an unchecked exception.
      */
-    private static IOException unexpected(Throwable failure) {
+    private static IOException asIoExceptionOrThrow(Throwable failure) {
         return switch (failure) {
             case IOException e -> e;
             case RuntimeException e -> throw e;
@@ -292,8 +292,8 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     }
 
     /**
-     * Carries the program's output to this process. Closing it closes the descriptors that only the
-     * program needs, and not the reader.
+     * Carries the program's output to this process. Closing it closes both original descriptors.
+     * The reader stays open, because it has a descriptor of its own.
      */
     private record Pipe(int readEnd, int writeEnd, InputStream reader) implements AutoCloseable {
         static Pipe open(Path file) throws IOException {
@@ -313,7 +313,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 InputStream reader = new FileInputStream("/proc/self/fd/" + readEnd);
                 return new Pipe(readEnd, ends.getAtIndex(JAVA_INT, 1), reader);
             } catch (Throwable e) {
-                throw unexpected(e);
+                throw asIoExceptionOrThrow(e);
             }
         }
 
@@ -324,7 +324,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 var _ = (int) close.invokeExact(readEnd);
                 var _ = (int) close.invokeExact(writeEnd);
             } catch (Throwable e) {
-                throw unexpected(e);
+                throw asIoExceptionOrThrow(e);
             }
         }
     }

@@ -40,16 +40,16 @@ final class DeviceReadCounter implements AutoCloseable {
     }
 
     /** Creates a counter for the device that holds a file. */
-    static DeviceReadCounter below(FileStatus file) {
+    static DeviceReadCounter forDeviceOf(FileStatus file) {
         return new DeviceReadCounter(
                 Path.of("/sys/dev/block", file.deviceMajor() + ":" + file.deviceMinor()));
     }
 
     /**
-     * Returns the count, or {@link Mapping#UNKNOWN}, which is 0. A real count is never 0, because a
-     * mounted device has been read.
+     * Returns the count, or {@link Mapping#UNKNOWN}, which is 0. A real count is never 0, because
+     * mounting a device already reads from it.
      */
-    synchronized long sectors() {
+    synchronized long sectorsRead() {
         if (fd == NOT_OPENED) {
             fd = isCounting() ? open() : UNAVAILABLE;
         }
@@ -88,8 +88,8 @@ final class DeviceReadCounter implements AutoCloseable {
     }
 
     private int open() {
-        try (Arena call = Arena.ofConfined()) {
-            MemorySegment name = call.allocateFrom(device.resolve("stat").toString());
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment name = arena.allocateFrom(device.resolve("stat").toString());
             return LinuxCalls.open(name, LinuxCalls.O_RDONLY | LinuxCalls.O_CLOEXEC, /* mode= */ 0);
         }
     }

@@ -4,13 +4,16 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
 
-/** Writes data durably, in a single system call if the kernel supports it. Stateless. */
+/**
+ * Writes data durably: in a single system call if the kernel and the file system support it,
+ * otherwise with a write and a sync. Stateless.
+ */
 public final class DurableWrite {
     /**
      * The file systems that honour {@code RWF_DSYNC}, by the type numbers that {@code statfs}
      * reports: ext2 to ext4, xfs, btrfs, f2fs and tmpfs.
      */
-    private static final Set<Long> TRUSTED =
+    private static final Set<Long> DSYNC_FILE_SYSTEMS =
             Set.of(0xef53L, 0x5846_5342L, 0x9123_683eL, 0xf2f5_2010L, 0x0102_1994L);
 
     private DurableWrite() {}
@@ -21,8 +24,8 @@ public final class DurableWrite {
      *
      * @param typeMagic the file system's type number from {@code statfs}
      */
-    static boolean isFlagTrusted(long typeMagic) {
-        return TRUSTED.contains(typeMagic);
+    static boolean honoursDsync(long typeMagic) {
+        return DSYNC_FILE_SYSTEMS.contains(typeMagic);
     }
 
     /**

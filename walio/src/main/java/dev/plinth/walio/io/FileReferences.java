@@ -18,7 +18,7 @@ final class FileReferences {
      * systems, the kernel may not see all users: those on other machines, or the mappings of the
      * file below an overlay.
      */
-    private static final Set<Long> LOCAL_TYPES =
+    private static final Set<Long> LOCAL_FILE_SYSTEM_TYPES =
             Set.of(0xEF53L, 0x5846_5342L, 0x9123_683EL, 0x0102_1994L);
 
     private static final int STATX_NLINK = 4;
@@ -37,7 +37,7 @@ final class FileReferences {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment status = arena.allocate(LinuxDisk.STATUS_BYTES_MAX, Long.BYTES);
             check("fstatfs", path, LinuxCalls.fstatfs(fd, status));
-            if (!LOCAL_TYPES.contains(status.get(JAVA_LONG, 0) & 0xffff_ffffL)) {
+            if (!LOCAL_FILE_SYSTEM_TYPES.contains(status.get(JAVA_LONG, 0) & 0xffff_ffffL)) {
                 throw new PosixException("fcntl", path, Errno.EOPNOTSUPP.number());
             }
             MemorySegment noName = arena.allocate(1);
@@ -45,15 +45,16 @@ final class FileReferences {
                     "statx",
                     path,
                     LinuxCalls.statx(fd, noName, LinuxCalls.AT_EMPTY_PATH, STATX_NLINK, status));
-            // The first field says whether the kernel has reported the number of names. That number
-            // must be 0.
+            // The first field, stx_mask, says whether the kernel has reported the number of hard
+            // links. That number must be 0.
             if ((status.get(JAVA_INT, 0) & STATX_NLINK) == 0
                     || status.get(JAVA_INT, STATX_NLINK_OFFSET) != 0) {
                 return false;
             }
         }
-        // An open through /proc during the lease sends a signal. The usual SIGIO would end the
-        // process, so choose SIGURG, which is ignored. The end of a lease resets the choice.
+        // If somebody opens the file through /proc while we hold the lease, the kernel sends us a
+        // signal. The usual SIGIO would end the process, so choose SIGURG, which is ignored. Choose
+        // it each time, because the end of a lease resets the choice.
         check("fcntl", path, LinuxCalls.fcntl(fd, F_SETSIG, SIGURG));
         // The kernel refuses a write lease while another descriptor or its mapping exists.
         int result = LinuxCalls.fcntl(fd, F_SETLEASE, LinuxCalls.F_WRLCK);

@@ -8,9 +8,9 @@ import java.lang.foreign.MemorySegment;
  * kernel hands such a write to the device as a list of physically contiguous pieces. In ordinary
  * memory, a megabyte can have 256 of them, and may need two requests. In a huge page, it has one.
  *
- * <p>If the kernel has no huge page to give, or is told not to use them, the memory consists of
- * ordinary pages. The same holds if this process cannot call Linux, because a log on another {@link
- * Disk} must work there. Stateless.
+ * <p>The memory consists of ordinary pages if the kernel has no huge page to give, or is told not
+ * to use them. The same holds if Linux's system calls are not available, so that a log on another
+ * implementation of {@link Disk} still works. Stateless.
  */
 public final class HugePages {
     /** The size of a huge page where ordinary pages have 4 KiB. */
@@ -25,23 +25,23 @@ public final class HugePages {
 
     /**
      * Allocates zeroed memory that is aligned for direct writes and lives as long as the arena.
-     * Each whole {@link #BYTES} of it can be a huge page. It takes no space until it is written,
-     * because the kernel serves reads from its shared page of zeros.
+     * Each full 2 MiB of it can be a huge page. It takes no space until it is written, because the
+     * kernel serves reads from its shared page of zeros.
      *
      * @param bytes positive
      */
     public static MemorySegment allocate(Arena arena, long bytes) {
         // Older kernels do not align a mapping to a huge page, so map one page more and align the
         // start. The spare part is never touched.
-        long mapped = Math.addExact(bytes, BYTES);
-        long address = map(mapped);
+        long mappedBytes = Math.addExact(bytes, BYTES);
+        long address = map(mappedBytes);
         if (address == LinuxCalls.MAP_FAILED) {
             return arena.allocate(bytes, BLOCK);
         }
         long start = Math.ceilDiv(address, BYTES) * BYTES;
         var _ = LinuxCalls.madvise(start, bytes, MADV_HUGEPAGE); // only a hint
         return MemorySegment.ofAddress(start)
-                .reinterpret(bytes, arena, _ -> LinuxCalls.munmap(address, mapped));
+                .reinterpret(bytes, arena, _ -> LinuxCalls.munmap(address, mappedBytes));
     }
 
     private static long map(long bytes) {

@@ -8,8 +8,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each method returns the function's result. After -1 (or {@link #MAP_FAILED}), {@link #errno}
  * returns the error number for the calling thread. Two segments in one call must be from the same
- * arena. The calls of {@link CFunction} have a fixed number of arguments, so unused ones are 0. The
- * first argument of {@code callWith} is not an argument of the C function: it is the memory that
+ * arena.
+ *
+ * <p>The methods of {@link CFunction} take a fixed number of arguments, so unused ones are 0. The
+ * first argument of {@code callWithMemory} is not passed to the C function: it is the memory that
  * must stay alive during the call.
  *
  * <p>A call costs about 0.2 µs and allocates nothing. Any thread may make one, but a virtual thread
@@ -99,7 +101,7 @@ final class LinuxCalls {
     }
 
     /** Whether an error may mean that the kernel lacks a call, or that a sandbox forbids it. */
-    static boolean isRefusal(int errno) {
+    static boolean isUnsupportedOrForbidden(int errno) {
         return switch (Errno.of(errno)) {
             case ENOSYS, EOPNOTSUPP, EPERM, EACCES -> true;
             default -> false;
@@ -107,7 +109,7 @@ final class LinuxCalls {
     }
 
     static int open(MemorySegment path, int flags, int mode) {
-        return (int) OPEN.callWith(path, path.address(), flags, mode, 0);
+        return (int) OPEN.callWithMemory(path, path.address(), flags, mode, 0);
     }
 
     static int close(int fd) {
@@ -115,24 +117,25 @@ final class LinuxCalls {
     }
 
     static long pread(int fd, MemorySegment buffer, long length, long position) {
-        return PREAD.callWith(buffer, fd, buffer.address(), length, position);
+        return PREAD.callWithMemory(buffer, fd, buffer.address(), length, position);
     }
 
     static long pwrite(int fd, MemorySegment buffer, long length, long position) {
-        return PWRITE.callWith(buffer, fd, buffer.address(), length, position);
+        return PWRITE.callWithMemory(buffer, fd, buffer.address(), length, position);
     }
 
     static long pwritev(int fd, MemorySegment vectors, int count, long position) {
-        return PWRITEV.callWith(vectors, fd, vectors.address(), count, position);
+        return PWRITEV.callWithMemory(vectors, fd, vectors.address(), count, position);
     }
 
     static long pwritev2(int fd, MemorySegment vectors, int count, long position, int flags) {
         if (PWRITEV2 != null) {
-            return PWRITEV2.callWith(vectors, fd, vectors.address(), count, position, flags, 0, 0);
+            return PWRITEV2.callWithMemory(
+                    vectors, fd, vectors.address(), count, position, flags, 0, 0);
         }
         // The raw system call takes the offset in two halves; on 64-bit machines it ignores the
         // second.
-        return SYSCALL.callWith(
+        return SYSCALL.callWithMemory(
                 vectors, SYS_PWRITEV2, fd, vectors.address(), count, position, 0, flags);
     }
 
@@ -162,29 +165,30 @@ final class LinuxCalls {
      * the other methods, this one returns the error number itself, or 0.
      */
     static int fadvise(int fd, long position, long length, int advice) {
-        return OptionalCall.FADVISE.isSafe()
+        return OptionalCall.FADVISE.isSurvivable()
                 ? (int) FADVISE.call(fd, position, length, advice)
                 : Errno.EPERM.number();
     }
 
     static int syncFileRange(int fd, long position, long length, int flags) {
         // If a seccomp filter would kill the process for this call, fail with EPERM instead.
-        return OptionalCall.SYNC_FILE_RANGE.isSafe()
+        return OptionalCall.SYNC_FILE_RANGE.isSurvivable()
                 ? (int) SYNC_FILE_RANGE.call(fd, position, length, flags)
-                : CFunction.refuse();
+                : CFunction.failWithEperm();
     }
 
     static int statx(int fd, MemorySegment path, int flags, int mask, MemorySegment result) {
         return (int)
-                STATX.callWith(result, fd, path.address(), flags, mask, result.address(), 0, 0);
+                STATX.callWithMemory(
+                        result, fd, path.address(), flags, mask, result.address(), 0, 0);
     }
 
     static int statfs(MemorySegment path, MemorySegment result) {
-        return (int) STATFS.callWith(result, path.address(), result.address(), 0, 0);
+        return (int) STATFS.callWithMemory(result, path.address(), result.address(), 0, 0);
     }
 
     static int fstatfs(int fd, MemorySegment result) {
-        return (int) FSTATFS.callWith(result, fd, result.address(), 0, 0);
+        return (int) FSTATFS.callWithMemory(result, fd, result.address(), 0, 0);
     }
 
     static int flock(int fd, int operation) {
@@ -192,7 +196,7 @@ final class LinuxCalls {
     }
 
     static int fcntl(int fd, int command, MemorySegment argument) {
-        return (int) FCNTL.callWith(argument, fd, command, argument.address(), 0);
+        return (int) FCNTL.callWithMemory(argument, fd, command, argument.address(), 0);
     }
 
     static int fcntl(int fd, int command, int argument) {
@@ -200,7 +204,8 @@ final class LinuxCalls {
     }
 
     static long mmap(long length, int protection, int flags, int fd, long position) {
-        return MMAP.callWith(MemorySegment.NULL, 0, length, protection, flags, fd, position, 0);
+        return MMAP.callWithMemory(
+                MemorySegment.NULL, 0, length, protection, flags, fd, position, 0);
     }
 
     static int munmap(long address, long length) {
@@ -212,9 +217,9 @@ final class LinuxCalls {
     }
 
     static int mincore(long address, long length, MemorySegment result) {
-        return OptionalCall.MINCORE.isSafe()
-                ? (int) MINCORE.callWith(result, address, length, result.address(), 0)
-                : CFunction.refuse();
+        return OptionalCall.MINCORE.isSurvivable()
+                ? (int) MINCORE.callWithMemory(result, address, length, result.address(), 0)
+                : CFunction.failWithEperm();
     }
 
     static int getpagesize() {
@@ -230,19 +235,19 @@ final class LinuxCalls {
     }
 
     static int mkdir(MemorySegment path, int mode) {
-        return (int) MKDIR.callWith(path, path.address(), mode, 0, 0);
+        return (int) MKDIR.callWithMemory(path, path.address(), mode, 0, 0);
     }
 
     static int rmdir(MemorySegment path) {
-        return (int) RMDIR.callWith(path, path.address(), 0, 0, 0);
+        return (int) RMDIR.callWithMemory(path, path.address(), 0, 0, 0);
     }
 
     static int unlink(MemorySegment path) {
-        return (int) UNLINK.callWith(path, path.address(), 0, 0, 0);
+        return (int) UNLINK.callWithMemory(path, path.address(), 0, 0, 0);
     }
 
     static int rename(MemorySegment source, MemorySegment target) {
-        return (int) RENAME.callWith(source, source.address(), target.address(), 0, 0);
+        return (int) RENAME.callWithMemory(source, source.address(), target.address(), 0, 0);
     }
 
     /**
@@ -250,6 +255,7 @@ final class LinuxCalls {
      * C libraries have no function for it, and readdir reports errors only through errno.
      */
     static long getdents64(int fd, MemorySegment buffer) {
-        return SYSCALL.callWith(buffer, SYS_GETDENTS64, fd, buffer.address(), buffer.byteSize());
+        return SYSCALL.callWithMemory(
+                buffer, SYS_GETDENTS64, fd, buffer.address(), buffer.byteSize());
     }
 }

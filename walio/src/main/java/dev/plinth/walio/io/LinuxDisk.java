@@ -31,9 +31,9 @@ public final class LinuxDisk implements Disk {
     private static final int DIRENT_BUFFER_BYTES = 32 * 1024;
 
     /** Offsets of d_reclen and d_name in {@code struct linux_dirent64}. */
-    private static final int DIRENT_LENGTH = 16;
+    private static final int DIRENT_LENGTH_OFFSET = 16;
 
-    private static final int DIRENT_NAME = 19;
+    private static final int DIRENT_NAME_OFFSET = 19;
 
     /** Creates an instance. */
     public LinuxDisk() {}
@@ -43,7 +43,7 @@ public final class LinuxDisk implements Disk {
         return open(path, path, mode, flags);
     }
 
-    /** Opens a file that has another name in messages. */
+    /** Opens the file at {@code path}. Later error messages call it {@code pathInMessages}. */
     static DiskFile open(Path path, Path pathInMessages, int mode, OpenFlag... flags)
             throws IOException {
         int bits = LinuxCalls.O_CLOEXEC;
@@ -111,12 +111,12 @@ public final class LinuxDisk implements Disk {
         int fd =
                 openDescriptor(
                         directory, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, /* mode= */ 0);
-        try (LinuxFile open = new LinuxFile(directory, fd, /* direct= */ false);
+        try (LinuxFile directoryFile = new LinuxFile(directory, fd, /* direct= */ false);
                 Arena arena = Arena.ofConfined()) {
             MemorySegment buffer = arena.allocate(DIRENT_BUFFER_BYTES, Long.BYTES);
             List<String> names = new ArrayList<>();
             long bytes;
-            while ((bytes = LinuxCalls.getdents64(open.fd(), buffer)) > 0) {
+            while ((bytes = LinuxCalls.getdents64(directoryFile.fd(), buffer)) > 0) {
                 collectNames(buffer.asSlice(0, bytes), names);
             }
             check("getdents64", directory, (int) bytes);
@@ -128,11 +128,11 @@ public final class LinuxDisk implements Disk {
     private static void collectNames(MemorySegment entries, List<String> names) {
         long at = 0;
         while (at < entries.byteSize()) {
-            String name = entries.getString(at + DIRENT_NAME, StandardCharsets.UTF_8);
+            String name = entries.getString(at + DIRENT_NAME_OFFSET, StandardCharsets.UTF_8);
             if (!name.equals(".") && !name.equals("..")) {
                 names.add(name);
             }
-            at += Short.toUnsignedInt(entries.get(JAVA_SHORT, at + DIRENT_LENGTH));
+            at += Short.toUnsignedInt(entries.get(JAVA_SHORT, at + DIRENT_LENGTH_OFFSET));
         }
     }
 
@@ -172,8 +172,8 @@ public final class LinuxDisk implements Disk {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment buffer = arena.allocate(STATUS_BYTES_MAX, Long.BYTES);
             check("statfs", path, LinuxCalls.statfs(cString(arena, path), buffer));
-            // struct statfs: f_type 0, f_bsize 8, f_blocks 16, f_bfree 24, f_bavail 32, f_frsize
-            // 72, f_flags 80 (bit 0 means read-only).
+            // Offsets in struct statfs: f_type 0, f_bsize 8, f_blocks 16, f_bfree 24, f_bavail 32,
+            // f_frsize 72, f_flags 80 (bit 0 means read-only).
             long blockSize = buffer.get(JAVA_LONG, 8);
             long fragmentSize = buffer.get(JAVA_LONG, 72);
             long unit = fragmentSize > 0 ? fragmentSize : blockSize;
@@ -208,7 +208,7 @@ public final class LinuxDisk implements Disk {
         MemorySegment buffer = arena.allocate(STATUS_BYTES_MAX, Long.BYTES);
         int result = LinuxCalls.statx(fd, name, flags, LinuxCalls.STATX_BASIC_AND_DIOALIGN, buffer);
         check("statx", path, result);
-        // struct statx: stx_mask 0, stx_mode 28, stx_ino 32, stx_size 40, stx_blocks 48,
+        // Offsets in struct statx: stx_mask 0, stx_mode 28, stx_ino 32, stx_size 40, stx_blocks 48,
         // stx_dev_major 136, stx_dev_minor 140, stx_dio_mem_align 152, stx_dio_offset_align 156.
         // stx_blocks counts units of 512 bytes.
         int mode = Short.toUnsignedInt(buffer.get(JAVA_SHORT, 28));

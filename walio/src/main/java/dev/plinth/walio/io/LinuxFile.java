@@ -41,7 +41,7 @@ final class LinuxFile implements DiskFile {
     private static final int FLOCK_BYTES = 32;
 
     /** One iovec per thread for a commit's write, so that a commit allocates nothing. */
-    private static final ThreadLocal<MemorySegment> SINGLE_VECTOR =
+    private static final ThreadLocal<MemorySegment> SINGLE_IOVEC =
             ThreadLocal.withInitial(() -> Arena.ofAuto().allocate(IOVEC_BYTES, Long.BYTES));
 
     private final Path path;
@@ -72,10 +72,10 @@ final class LinuxFile implements DiskFile {
         long done = 0;
         while (done < size) {
             long length = Math.min(size - done, TRANSFER_MAX);
-            long n = LinuxCalls.pread(fd(), target.asSlice(done), length, position + done);
-            if (n > 0) {
-                done += n;
-            } else if (n == 0) {
+            long bytesRead = LinuxCalls.pread(fd(), target.asSlice(done), length, position + done);
+            if (bytesRead > 0) {
+                done += bytesRead;
+            } else if (bytesRead == 0) {
                 return done;
             } else {
                 failUnlessInterrupted("pread", length, position + done);
@@ -91,9 +91,10 @@ final class LinuxFile implements DiskFile {
         long done = 0;
         while (done < size) {
             long length = Math.min(size - done, TRANSFER_MAX);
-            long n = LinuxCalls.pwrite(fd(), source.asSlice(done), length, position + done);
-            if (n >= 0) {
-                done += completedBytes("pwrite", n, length, position + done);
+            long bytesWritten =
+                    LinuxCalls.pwrite(fd(), source.asSlice(done), length, position + done);
+            if (bytesWritten >= 0) {
+                done += completedBytes("pwrite", bytesWritten, length, position + done);
             } else {
                 failUnlessInterrupted("pwrite", length, position + done);
             }
@@ -126,22 +127,26 @@ final class LinuxFile implements DiskFile {
                 vectors.set(JAVA_LONG, (long) i * IOVEC_BYTES + 8, source.byteSize());
                 total += source.byteSize();
             }
-            long n;
-            while ((n = LinuxCalls.pwritev(fd(), vectors, sources.size(), position)) < 0) {
-                if (LinuxCalls.isRefusal(LinuxCalls.errno())) {
+            long bytesWritten;
+            while ((bytesWritten = LinuxCalls.pwritev(fd(), vectors, sources.size(), position))
+                    < 0) {
+                if (LinuxCalls.isUnsupportedOrForbidden(LinuxCalls.errno())) {
                     writeRest(sources, position, /* done= */ 0);
                     return total;
                 }
                 failUnlessInterrupted("pwritev", total, position);
             }
-            if (n < total) {
-                writeRest(sources, position, completedBytes("pwritev", n, total, position));
+            if (bytesWritten < total) {
+                writeRest(
+                        sources,
+                        position,
+                        completedBytes("pwritev", bytesWritten, total, position));
             }
             return total;
         }
     }
 
-    /** Completes a partial gathered write, one source at a time. */
+    /** Writes all but the first {@code done} bytes of the sources, one source at a time. */
     private void writeRest(List<MemorySegment> sources, long position, long done)
             throws IOException {
         long start = 0;
@@ -162,18 +167,18 @@ final class LinuxFile implements DiskFile {
         Objects.checkFromIndexSize(
                 offsetInSource, /* size= */ length, /* length= */ source.byteSize());
         requireTrustedDsync();
-        MemorySegment vector = SINGLE_VECTOR.get();
+        MemorySegment vector = SINGLE_IOVEC.get();
         long done = 0;
         while (done < length) {
             vector.set(JAVA_LONG, 0, source.address() + offsetInSource + done);
             vector.set(JAVA_LONG, 8, Math.min(length - done, TRANSFER_MAX));
-            long n =
+            long bytesWritten =
                     LinuxCalls.pwritev2(
                             fd(), vector, /* count= */ 1, position + done, LinuxCalls.RWF_DSYNC);
-            if (n >= 0) {
-                done += completedBytes("pwritev2", n, length - done, position + done);
+            if (bytesWritten >= 0) {
+                done += completedBytes("pwritev2", bytesWritten, length - done, position + done);
             } else {
-                failIfRefused("pwritev2");
+                failIfUnsupported("pwritev2");
                 failUnlessInterrupted("pwritev2", length - done, position + done);
             }
         }
@@ -184,7 +189,7 @@ final class LinuxFile implements DiskFile {
             return;
         }
         long type = fileSystemType();
-        if (!DurableWrite.isFlagTrusted(type)) {
+        if (!DurableWrite.honoursDsync(type)) {
             throw new PosixException(
                     "pwritev2",
                     path,
@@ -198,7 +203,7 @@ final class LinuxFile implements DiskFile {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment status = arena.allocate(LinuxDisk.STATUS_BYTES_MAX, Long.BYTES);
             if (LinuxCalls.fstatfs(fd(), status) < 0) {
-                failIfRefused("fstatfs");
+                failIfUnsupported("fstatfs");
                 throw new PosixException("fstatfs", path, LinuxCalls.errno(), "");
             }
             return status.get(JAVA_LONG, 0) & 0xffff_ffffL;
@@ -246,14 +251,16 @@ final class LinuxFile implements DiskFile {
     /**
      * Whether an error of {@code sync_file_range} only means that the call is unsupported or
      * forbidden, and can be ignored. Other errors must be thrown: they may report a failed write,
-     * which the next sync does not report again. A permission error can come from a sandbox or from
-     * a failed write on a network file system. To tell these apart, this repeats the call with an
-     * invalid descriptor, for which only a sandbox gives the same error.
+     * which the next sync does not report again.
+     *
+     * <p>A permission error can come from a sandbox or from a failed write on a network file
+     * system. To tell these apart, this method repeats the call with an invalid descriptor. Only a
+     * sandbox then gives the same error.
      */
     private static boolean isSyncRangeRefused(int errno, int flags) {
         return errno == Errno.ENOSYS.number()
                 || errno == Errno.EOPNOTSUPP.number()
-                || (LinuxCalls.isRefusal(errno)
+                || (LinuxCalls.isUnsupportedOrForbidden(errno)
                         && LinuxCalls.syncFileRange(CLOSED, 0, 0, flags) < 0
                         && LinuxCalls.errno() == errno);
     }
@@ -275,7 +282,7 @@ final class LinuxFile implements DiskFile {
     @Override
     public void fallocate(AllocateMode mode, long position, long length) throws IOException {
         while (LinuxCalls.fallocate(fd(), mode.bits, position, length) < 0) {
-            failIfRefused("fallocate");
+            failIfUnsupported("fallocate");
             failUnlessInterrupted("fallocate", length, position);
         }
     }
@@ -285,7 +292,7 @@ final class LinuxFile implements DiskFile {
         while (LinuxCalls.fallocate(fd(), LinuxCalls.FALLOC_FL_WRITE_ZEROES, position, length)
                 < 0) {
             int errno = LinuxCalls.errno();
-            if (LinuxCalls.isRefusal(errno) || errno == Errno.EINVAL.number()) {
+            if (LinuxCalls.isUnsupportedOrForbidden(errno) || errno == Errno.EINVAL.number()) {
                 return false;
             }
             failUnlessInterrupted("fallocate", length, position);
@@ -338,21 +345,21 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public boolean isFlockedByThisProcess() throws IOException {
-        FileStatus own = status();
+        FileStatus thisFile = status();
         Disk disk = new LinuxDisk();
         try {
             return disk.list(Path.of("/proc/self/fd")).stream()
-                    .anyMatch(number -> hasFlock(disk, number, own));
+                    .anyMatch(number -> hasFlock(disk, number, thisFile));
         } catch (IOException _) {
             return false; // a sandbox may lack /proc
         }
     }
 
-    private static boolean hasFlock(Disk disk, String number, FileStatus file) {
+    private static boolean hasFlock(Disk disk, String fdName, FileStatus file) {
         try {
-            Path info = Path.of("/proc/self/fdinfo", number);
+            Path info = Path.of("/proc/self/fdinfo", fdName);
             return Files.readString(info, StandardCharsets.ISO_8859_1).contains(" FLOCK ")
-                    && disk.status(Path.of("/proc/self/fd", number)).isSameFile(file);
+                    && disk.status(Path.of("/proc/self/fd", fdName)).isSameFile(file);
         } catch (IOException _) {
             return false; // the descriptor was closed meanwhile
         }
@@ -408,8 +415,8 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public Mapping mapForOverwriting(long length) throws IOException {
-        // Only ext4 qualifies. Most other file systems may share blocks between files, or write
-        // every change to a new place.
+        // Only ext4 is trusted to overwrite in place. Most other file systems may share blocks
+        // between files, or write every change to a new place.
         if (fileSystemType() != EXT4_TYPE) {
             throw new PosixException("mmap", path, Errno.EOPNOTSUPP.number());
         }
@@ -419,7 +426,7 @@ final class LinuxFile implements DiskFile {
     private Mapping mmap(long position, long length, boolean populate, boolean writable)
             throws IOException {
         int protection = LinuxCalls.PROT_READ | (writable ? LinuxCalls.PROT_WRITE : 0);
-        DeviceReadCounter reads = DeviceReadCounter.below(status());
+        DeviceReadCounter reads = DeviceReadCounter.forDeviceOf(status());
         int flags = LinuxCalls.MAP_SHARED | (populate ? LinuxCalls.MAP_POPULATE : 0);
         long address = LinuxCalls.mmap(length, protection, flags, fd(), position);
         if (address == LinuxCalls.MAP_FAILED) {
@@ -436,7 +443,7 @@ final class LinuxFile implements DiskFile {
     @Override
     public void dropCache(long position, long length) throws IOException {
         int errno = LinuxCalls.fadvise(fd(), position, length, LinuxCalls.POSIX_FADV_DONTNEED);
-        if (errno != 0 && !LinuxCalls.isRefusal(errno)) {
+        if (errno != 0 && !LinuxCalls.isUnsupportedOrForbidden(errno)) {
             throw new PosixException("posix_fadvise", path, errno);
         }
     }
@@ -471,9 +478,9 @@ final class LinuxFile implements DiskFile {
      * Throws EOPNOTSUPP if the last error means that the kernel lacks the call or a sandbox forbids
      * it. That is the error for which callers have a fallback.
      */
-    private void failIfRefused(String call) throws PosixException {
+    private void failIfUnsupported(String call) throws PosixException {
         int errno = LinuxCalls.errno();
-        if (LinuxCalls.isRefusal(errno)) {
+        if (LinuxCalls.isUnsupportedOrForbidden(errno)) {
             throw new PosixException(call, path, Errno.EOPNOTSUPP.number(), Errno.of(errno).text());
         }
     }

@@ -12,18 +12,19 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A mapping made by {@code mmap(2)}. Closing its arena unmaps it. Any thread may use it. */
 final class LinuxMapping implements Mapping {
-    private static final long PAGE = LinuxCalls.getpagesize();
+    private static final long PAGE_BYTES = LinuxCalls.getpagesize();
 
     private final Path path;
     private final Arena arena = Arena.ofShared();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final long address;
     private final MemorySegment segment;
-    private final DeviceReadCounter reads;
+    private final DeviceReadCounter readCounter;
 
-    LinuxMapping(Path path, long address, long length, boolean writable, DeviceReadCounter reads) {
+    LinuxMapping(
+            Path path, long address, long length, boolean writable, DeviceReadCounter readCounter) {
         this.path = path;
-        this.reads = reads;
+        this.readCounter = readCounter;
         this.address = address;
         MemorySegment bytes =
                 MemorySegment.ofAddress(address)
@@ -39,21 +40,21 @@ final class LinuxMapping implements Mapping {
 
     @Override
     public void advise(Advice advice, long offset, long length) throws IOException {
-        long start = pageStart(offset, length);
+        long start = checkedPageStart(offset, length);
         long bytes = offset + length - start;
         if (LinuxCalls.madvise(address + start, bytes, advice.value) < 0
-                && !LinuxCalls.isRefusal(LinuxCalls.errno())) {
+                && !LinuxCalls.isUnsupportedOrForbidden(LinuxCalls.errno())) {
             throw new PosixException("madvise", path, LinuxCalls.errno());
         }
     }
 
     @Override
     public List<Range> uncached(long offset, long length) {
-        long start = pageStart(offset, length);
+        long start = checkedPageStart(offset, length);
         long bytes = offset + length - start;
         List<Range> ranges = new ArrayList<>();
-        try (Arena call = Arena.ofConfined()) {
-            MemorySegment cached = call.allocate(Math.ceilDiv(bytes, PAGE));
+        try (Arena callArena = Arena.ofConfined()) {
+            MemorySegment cached = callArena.allocate(Math.ceilDiv(bytes, PAGE_BYTES));
             // If the call fails, nothing is known, and the result is empty.
             if (LinuxCalls.mincore(address + start, bytes, cached) < 0) {
                 return ranges;
@@ -67,8 +68,9 @@ final class LinuxMapping implements Mapping {
                     if (firstUncached < page) {
                         ranges.add(
                                 new Range(
-                                        start + firstUncached * PAGE,
-                                        Math.min(page * PAGE, bytes) - firstUncached * PAGE));
+                                        start + firstUncached * PAGE_BYTES,
+                                        Math.min(page * PAGE_BYTES, bytes)
+                                                - firstUncached * PAGE_BYTES));
                     }
                     firstUncached = page + 1;
                 }
@@ -79,12 +81,12 @@ final class LinuxMapping implements Mapping {
 
     @Override
     public long deviceReads() {
-        return reads.sectors();
+        return readCounter.sectorsRead();
     }
 
     @Override
     public void lockInMemory(long offset, long length) throws IOException {
-        long start = pageStart(offset, length);
+        long start = checkedPageStart(offset, length);
         if (LinuxCalls.mlock(address + start, offset + length - start) < 0) {
             int errno = LinuxCalls.errno();
             // The kernel's "cannot allocate memory" misleads: the cause is almost always the limit.
@@ -95,26 +97,26 @@ final class LinuxMapping implements Mapping {
 
     @Override
     public void unlock(long offset, long length) throws IOException {
-        long start = pageStart(offset, length);
+        long start = checkedPageStart(offset, length);
         if (LinuxCalls.munlock(address + start, offset + length - start) < 0
-                && !LinuxCalls.isRefusal(LinuxCalls.errno())) {
+                && !LinuxCalls.isUnsupportedOrForbidden(LinuxCalls.errno())) {
             throw new PosixException("munlock", path, LinuxCalls.errno());
         }
     }
 
     /** Checks a range, and rounds its start down to a page boundary. */
-    private long pageStart(long offset, long count) {
+    private long checkedPageStart(long offset, long count) {
         Objects.checkFromIndexSize(offset, count, segment.byteSize());
         if (closed.get()) {
             throw new IllegalStateException("mapping is closed: " + path);
         }
-        return offset - offset % PAGE;
+        return offset - offset % PAGE_BYTES;
     }
 
     @Override
     public void close() {
         if (closed.compareAndSet(false, true)) {
-            reads.close();
+            readCounter.close();
             arena.close();
         }
     }

@@ -36,14 +36,14 @@ public final class LostPages {
      * directory is read-only, so no one could have changed it, or the disk is full, which must not
      * prevent a start.
      */
-    private static final Set<Errno> TOLERATED =
+    private static final Set<Errno> TOLERATED_ERRORS =
             EnumSet.of(Errno.EACCES, Errno.EPERM, Errno.EROFS, Errno.ENOSPC, Errno.EDQUOT);
 
     /**
      * The name of the temporary file of {@link #restoreNames}. A crash may leave it behind; it is
      * harmless.
      */
-    private static final String PROBE = ".touch";
+    private static final String TOUCH_FILE_NAME = ".touch";
 
     private LostPages() {}
 
@@ -57,30 +57,30 @@ public final class LostPages {
     public static void restore(Disk disk, DiskFile file) throws IOException {
         file.fdatasync();
         long size = file.size();
-        long written = 0;
+        long rewrittenBytes = 0;
         try (Arena arena = Arena.ofConfined();
-                Device device = Device.of(disk, file.path())) {
-            long piece = Math.min(PIECE_BYTES, (size / ALIGNMENT + 1) * ALIGNMENT);
-            MemorySegment cached = arena.allocate(piece, ALIGNMENT);
-            MemorySegment stored = arena.allocate(piece, ALIGNMENT);
+                DirectReader device = DirectReader.of(disk, file.path())) {
+            long bufferBytes = Math.min(PIECE_BYTES, (size / ALIGNMENT + 1) * ALIGNMENT);
+            MemorySegment cached = arena.allocate(bufferBytes, ALIGNMENT);
+            MemorySegment stored = arena.allocate(bufferBytes, ALIGNMENT);
             for (long at = 0; at < size; at += PIECE_BYTES) {
                 long length = file.pread(cached, at);
-                if (!device.has(cached.asSlice(0, length), stored, at)) {
+                if (!device.hasStored(cached.asSlice(0, length), stored, at)) {
                     file.pwrite(cached.asSlice(0, length), at);
-                    written += length;
+                    rewrittenBytes += length;
                 }
             }
-            if (written > 0) {
+            if (rewrittenBytes > 0) {
                 file.fdatasync();
-                // Without direct reads, everything was rewritten as a precaution, which proves no
-                // failure.
-                if (device.isReadable()) {
+                // Warn only after a real comparison. Without direct reads, everything was rewritten
+                // as a precaution, so no sync need have failed.
+                if (device.supportsDirectReads()) {
                     LOG.log(
                             System.Logger.Level.WARNING,
                             "an earlier sync failed: rewrote the data that the device had lost:"
                                     + " path={0}, bytes={1}",
                             file.path(),
-                            Long.toString(written));
+                            Long.toString(rewrittenBytes));
                 }
             }
         }
@@ -100,12 +100,12 @@ public final class LostPages {
      * nothing, so we create and delete a file first.
      */
     public static void restoreNames(Disk disk, Path directory) throws IOException {
-        Path path = directory.resolve(PROBE);
+        Path path = directory.resolve(TOUCH_FILE_NAME);
         try {
             disk.open(path, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE).close();
             disk.unlink(path);
         } catch (PosixException e) {
-            if (!TOLERATED.contains(e.errno())) {
+            if (!TOLERATED_ERRORS.contains(e.errno())) {
                 throw e;
             }
         }
@@ -113,36 +113,38 @@ public final class LostPages {
     }
 
     /** A file opened for direct reads, if the file system supports them. */
-    private static final class Device implements AutoCloseable {
+    private static final class DirectReader implements AutoCloseable {
         private final DiskFile file;
-        private final boolean isReadable;
+        private final boolean supportsDirectReads;
 
-        private Device(DiskFile file, boolean isReadable) {
+        private DirectReader(DiskFile file, boolean supportsDirectReads) {
             this.file = file;
-            this.isReadable = isReadable;
+            this.supportsDirectReads = supportsDirectReads;
         }
 
-        static Device of(Disk disk, Path path) throws IOException {
+        static DirectReader of(Disk disk, Path path) throws IOException {
             try {
-                return new Device(
+                return new DirectReader(
                         disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.DIRECT),
-                        /* isReadable= */ true);
+                        /* supportsDirectReads= */ true);
             } catch (PosixException e) {
                 if (e.errno() != Errno.EINVAL && e.errno() != Errno.EOPNOTSUPP) {
                     throw e;
                 }
-                return new Device(
-                        disk.open(path, /* mode= */ 0, OpenFlag.READ), /* isReadable= */ false);
+                return new DirectReader(
+                        disk.open(path, /* mode= */ 0, OpenFlag.READ),
+                        /* supportsDirectReads= */ false);
             }
         }
 
-        boolean isReadable() {
-            return isReadable;
+        boolean supportsDirectReads() {
+            return supportsDirectReads;
         }
 
         /** Whether the device certainly has these bytes. An unreadable range counts as missing. */
-        boolean has(MemorySegment bytes, MemorySegment buffer, long position) throws IOException {
-            if (!isReadable) {
+        boolean hasStored(MemorySegment bytes, MemorySegment buffer, long position)
+                throws IOException {
+            if (!supportsDirectReads) {
                 return false;
             }
             try {

@@ -6,7 +6,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
- * A shared view of a file, valid until {@link #close}. Any thread may read it.
+ * A shared memory mapping of a file, valid until {@link #close}. Any thread may read it.
  *
  * <p>Closing waits for a handshake with every thread of the JVM, so close rarely and never on a hot
  * path. Reading after that throws {@link IllegalStateException}; it does not crash.

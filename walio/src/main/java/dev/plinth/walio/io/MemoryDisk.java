@@ -49,7 +49,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
         }
     }
 
-    private final LinuxDisk system = new LinuxDisk();
+    private final LinuxDisk linuxDisk = new LinuxDisk();
     private final Map<Path, Entry> entries = new HashMap<>(Map.of(Path.of("/"), new Directory()));
 
     /** Creates an empty file system. */
@@ -57,14 +57,17 @@ public final class MemoryDisk implements Disk, AutoCloseable {
 
     @Override
     public synchronized DiskFile open(Path path, int mode, OpenFlag... flags) throws IOException {
-        List<OpenFlag> wanted = new ArrayList<>(List.of(flags));
-        boolean isExclusive = wanted.remove(OpenFlag.EXCLUSIVE);
-        if (wanted.remove(OpenFlag.CREATE) && (isExclusive || !exists(path))) {
-            requireFree("open", path);
+        List<OpenFlag> remainingFlags = new ArrayList<>(List.of(flags));
+        boolean isExclusive = remainingFlags.remove(OpenFlag.EXCLUSIVE);
+        if (remainingFlags.remove(OpenFlag.CREATE) && (isExclusive || !exists(path))) {
+            requireCreatable("open", path);
             entries.put(path, create(path));
         }
         return LinuxDisk.open(
-                file("open", path).systemPath(), path, mode, wanted.toArray(new OpenFlag[0]));
+                file("open", path).systemPath(),
+                path,
+                mode,
+                remainingFlags.toArray(new OpenFlag[0]));
     }
 
     /**
@@ -77,12 +80,12 @@ public final class MemoryDisk implements Disk, AutoCloseable {
 
     private static File create(Path path) throws PosixException {
         // A seccomp filter might kill the process for this call.
-        if (!OptionalCall.MEMFD_CREATE.isSafe()) {
+        if (!OptionalCall.MEMFD_CREATE.isSurvivable()) {
             throw failure("memfd_create", path, Errno.EPERM);
         }
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment label = arena.allocateFrom("plinth-scratch");
-            int fd = (int) MEMFD_CREATE.callWith(label, label.address(), MFD_CLOEXEC, 0, 0);
+            int fd = (int) MEMFD_CREATE.callWithMemory(label, label.address(), MFD_CLOEXEC, 0, 0);
             if (fd < 0) {
                 throw new PosixException("memfd_create", path, CFunction.errno());
             }
@@ -92,7 +95,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
 
     @Override
     public synchronized void createDirectory(Path path, int mode) throws IOException {
-        requireFree("mkdir", path);
+        requireCreatable("mkdir", path);
         entries.put(path, new Directory());
     }
 
@@ -128,7 +131,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
         } else if (exists(target)) {
             removeDirectory(target);
         }
-        requireFree("rename", target);
+        requireCreatable("rename", target);
         for (Path path : List.copyOf(entries.keySet())) {
             if (path.startsWith(source)) {
                 entries.put(target.resolve(source.relativize(path)), entries.remove(path));
@@ -164,7 +167,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
         // files.
         File sample = create(path);
         try (LinuxFile _ = sample.content()) {
-            return system.fileSystem(sample.systemPath());
+            return linuxDisk.fileSystem(sample.systemPath());
         }
     }
 
@@ -208,7 +211,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
     }
 
     /** Checks that a new entry can have this path. */
-    private void requireFree(String call, Path path) throws PosixException {
+    private void requireCreatable(String call, Path path) throws PosixException {
         Path parent = path.getParent();
         if (parent == null || exists(path)) {
             throw failure(call, path, Errno.EEXIST);

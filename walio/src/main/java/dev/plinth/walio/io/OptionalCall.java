@@ -8,11 +8,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The system calls that only tune the process, and that etcd does not make. A seccomp filter that
- * was written for etcd may forbid them, and by default, systemd's filters kill the caller.
+ * was written for etcd may forbid them. By default, systemd's filters kill a process that makes a
+ * forbidden call.
  *
- * <p>A process cannot read its filter. So if it has one, a child process makes each call first,
- * once. The child shares our memory, which makes that take less than a millisecond. Any thread may
- * use this class. Each constant has the call's numbers on x86-64 and on arm64.
+ * <p>A process cannot read its filter. So if it has one, each call is first tried once in a child
+ * process. The child shares our memory, so this takes less than a millisecond. Any thread may use
+ * this class. Each constant has the call's numbers on x86-64 and on arm64.
  */
 public enum OptionalCall {
     /** Lowers a thread's priority. */
@@ -51,7 +52,8 @@ public enum OptionalCall {
 
     /**
      * How far below the end of its memory the child's stack begins. The stack's address becomes the
-     * first argument of the tried call, and this gap keeps its low bits from being a valid one.
+     * first argument of the tested call, see {@link #childSurvives}. Without this gap, its low bits
+     * would be 0, which could be a valid argument.
      */
     private static final int STACK_GAP = 256;
 
@@ -61,7 +63,7 @@ public enum OptionalCall {
     final int number;
 
     @SuppressWarnings("ImmutableEnumChecker") // The answer never changes, and is found on demand.
-    private volatile @Nullable Boolean isSafe;
+    private volatile @Nullable Boolean isSurvivable;
 
     OptionalCall(int x86, int arm) {
         number = CFunction.AARCH64 ? arm : x86;
@@ -69,19 +71,19 @@ public enum OptionalCall {
 
     /** Whether the call neither kills the process nor is refused. */
     public boolean isAllowed() {
-        // No call accepts -1 as its first argument, so an allowed call fails too, but with an error
-        // that is no refusal.
-        return isSafe()
+        // No call accepts -1 as its first argument, so it always fails. The error then shows
+        // whether the call itself is forbidden or unsupported.
+        return isSurvivable()
                 && SYSCALL.call(number, -1, 0, 0) < 0
-                && !LinuxCalls.isRefusal(CFunction.errno());
+                && !LinuxCalls.isUnsupportedOrForbidden(CFunction.errno());
     }
 
     /** Whether the process survives the call, which may still fail. */
-    boolean isSafe() {
-        Boolean known = isSafe;
+    boolean isSurvivable() {
+        Boolean known = isSurvivable;
         if (known == null) {
-            known = tryOut();
-            isSafe = known;
+            known = testSurvival();
+            isSurvivable = known;
         }
         return known;
     }
@@ -90,7 +92,7 @@ public enum OptionalCall {
      * Finds out whether the calling thread's seccomp filter, if it has one, lets a process survive
      * the call.
      */
-    boolean tryOut() {
+    boolean testSurvival() {
         if (prctl(PR_GET_SECCOMP, 0) == 0) {
             return true;
         }
@@ -118,18 +120,19 @@ public enum OptionalCall {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment stack = arena.allocate(STACK_BYTES, STACK_BYTES);
             long top = stack.address() + STACK_BYTES - STACK_GAP;
-            // The first address() is the record's segment, and the second is its numeric address.
+            // SYSCALL.address() is a MemorySegment, whose address() is the number.
             long function = SYSCALL.address().address();
             int child =
                     (int)
                             CFunction.named("clone")
-                                    .callWith(stack, function, top, CLONE_VM | CLONE_VFORK, number);
+                                    .callWithMemory(
+                                            stack, function, top, CLONE_VM | CLONE_VFORK, number);
             if (child < 0) {
                 return false;
             }
             MemorySegment status = arena.allocate(JAVA_INT);
             CFunction waitpid = CFunction.named("waitpid");
-            while ((int) waitpid.callWith(status, child, status.address(), WAIT_ALL, 0) < 0) {
+            while ((int) waitpid.callWithMemory(status, child, status.address(), WAIT_ALL, 0) < 0) {
                 if (CFunction.errno() != Errno.EINTR.number()) {
                     return false;
                 }

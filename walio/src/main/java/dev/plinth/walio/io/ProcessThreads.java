@@ -16,29 +16,31 @@ final class ProcessThreads {
      * A thread that was found.
      *
      * @param id the kernel's thread id
-     * @param status the content of its {@code stat} file: {@code ID (NAME) FIELDS…}
+     * @param stat the content of its {@code stat} file: {@code ID (NAME) FIELDS…}
      */
-    record Found(int id, String status) {}
+    record NativeThread(int id, String stat) {}
 
     private ProcessThreads() {}
 
     /** The threads whose name starts with one of the prefixes. */
-    static List<Found> named(List<String> prefixes) throws IOException {
-        List<Found> found = new ArrayList<>();
+    static List<NativeThread> withNamePrefix(List<String> prefixes) throws IOException {
+        List<NativeThread> found = new ArrayList<>();
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(THREADS)) {
             for (Path thread : threads) {
-                String status = status(thread);
-                if (hasName(status, prefixes)) {
-                    found.add(new Found(Integer.parseInt(thread.getFileName().toString()), status));
+                String stat = readStat(thread);
+                if (hasNamePrefix(stat, prefixes)) {
+                    found.add(
+                            new NativeThread(
+                                    Integer.parseInt(thread.getFileName().toString()), stat));
                 }
             }
         }
         return found;
     }
 
-    private static boolean hasName(String status, List<String> prefixes) {
+    private static boolean hasNamePrefix(String stat, List<String> prefixes) {
         for (String prefix : prefixes) {
-            if (status.startsWith(prefix, status.indexOf('(') + 1)) {
+            if (stat.startsWith(prefix, stat.indexOf('(') + 1)) {
                 return true;
             }
         }
@@ -46,7 +48,7 @@ final class ProcessThreads {
     }
 
     /** Reads a thread's {@code stat} file. Returns an empty string if the thread has just ended. */
-    private static String status(Path thread) {
+    private static String readStat(Path thread) {
         try {
             return Files.readString(thread.resolve("stat"), StandardCharsets.ISO_8859_1);
         } catch (IOException _) {

@@ -13,13 +13,14 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file beside the database with records that are derived from it, so that a start need not derive
- * them again. The saved key index and the page checksums are stored in this way. Only one thread at
- * a time may use it.
+ * A file beside the database that caches records derived from the database, so that a start need
+ * not derive them again. The saved key index and the page checksums are stored in this way. Only
+ * one thread at a time may use it.
  *
- * <p>The database stores a <em>mark</em>, a hash of all records up to some point. Records are only
- * used if they lead to that mark. So a file that is stale, incomplete or from another database
- * counts as missing, and so does whatever a crash has left after the mark.
+ * <p>The database stores a <em>mark</em>, which is the running hash of the records up to some
+ * point. Records are only used if they <em>lead to</em> that mark, which means that their hash
+ * equals it. So a file counts as missing if it is stale, incomplete or from another database.
+ * Whatever a crash has left after the marked records is ignored.
  *
  * <p>There are two files, {@code NAME.0} and {@code NAME.1}, and a mark's lowest bit says which one
  * it belongs to. A writer can start over in one of them while the database still refers to the
@@ -36,12 +37,12 @@ public final class SideFile implements AutoCloseable {
     /** Maximum length of a record. */
     public static final int RECORD_BYTES_MAX = 8 << 20;
 
-    private static final ValueLayout.OfLong HEAD =
+    private static final ValueLayout.OfLong HEADER =
             ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     private final Disk disk;
-    private final Path name;
-    private final long format;
+    private final Path basePath;
+    private final long formatVersion;
     private @Nullable DiskFile file;
 
     /** Which of the two files, 0 or 1, was opened last. */
@@ -59,13 +60,14 @@ public final class SideFile implements AutoCloseable {
     /**
      * Creates the object, without opening a file.
      *
-     * @param name the files' path without their number
-     * @param format version of the records' content. Records of another version count as missing
+     * @param basePath the files' path without their number
+     * @param formatVersion version of the records' content. Records of another version count as
+     *     missing
      */
-    public SideFile(Disk disk, Path name, int format) {
+    public SideFile(Disk disk, Path basePath, int formatVersion) {
         this.disk = disk;
-        this.name = name;
-        this.format = format;
+        this.basePath = basePath;
+        this.formatVersion = formatVersion;
     }
 
     /**
@@ -75,17 +77,17 @@ public final class SideFile implements AutoCloseable {
      * @throws IOException if there are no such records
      */
     public long[] open(long mark, boolean isWritable) throws IOException {
-        begin((int) (mark & 1));
+        switchToFile((int) (mark & 1));
         markedFileNumber = fileNumberInUse;
         file =
                 isWritable
                         ? disk.open(path(), /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE)
                         : disk.open(path(), /* mode= */ 0, OpenFlag.READ);
-        // If no record leads to the mark, headAt throws at the end of the file.
+        // If no record leads to the mark, readHeader throws at the end of the file.
         LongStream.Builder positions = LongStream.builder();
         do {
             positions.add(size);
-            advance(headAt(size));
+            advance(readHeader(size));
         } while (mark() != mark);
         return positions.build().toArray();
     }
@@ -96,13 +98,13 @@ public final class SideFile implements AutoCloseable {
      * @throws IOException if reading fails, or if the record is damaged
      */
     public byte[] read(long position) throws IOException {
-        long head = headAt(position);
+        long header = readHeader(position);
         try (Arena arena = Arena.ofConfined()) {
-            int length = (int) head;
+            int length = (int) header;
             MemorySegment buffer = arena.allocate(length);
             requireNonNull(file).pread(buffer, position + Long.BYTES);
             byte[] record = buffer.toArray(ValueLayout.JAVA_BYTE);
-            if (headOf(record, record.length) != head) {
+            if (headerOf(record, record.length) != header) {
                 throw new IOException(
                         path() + ": the record at offset " + position + " is damaged");
             }
@@ -110,15 +112,15 @@ public final class SideFile implements AutoCloseable {
         }
     }
 
-    private long headAt(long position) throws IOException {
+    private long readHeader(long position) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment buffer = arena.allocate(Long.BYTES);
             requireNonNull(file).pread(buffer, position);
-            long head = buffer.get(HEAD, 0);
-            if ((int) head <= 0 || (int) head > RECORD_BYTES_MAX) {
+            long header = buffer.get(HEADER, 0);
+            if ((int) header <= 0 || (int) header > RECORD_BYTES_MAX) {
                 throw new IOException(path() + ": does not belong to this state of the database");
             }
-            return head;
+            return header;
         }
     }
 
@@ -126,7 +128,7 @@ public final class SideFile implements AutoCloseable {
      * The eight bytes before a record: its length in the low half, and its CRC-32C in the high
      * half.
      */
-    private static long headOf(byte[] record, int length) {
+    private static long headerOf(byte[] record, int length) {
         CRC32C crc = new CRC32C();
         crc.update(record, 0, length);
         return crc.getValue() << 32 | length;
@@ -134,19 +136,19 @@ public final class SideFile implements AutoCloseable {
 
     /** Begins an empty file. The records of the last mark stay readable. */
     public void startOver() throws IOException {
-        begin(1 - markedFileNumber);
+        switchToFile(1 - markedFileNumber);
         // Create a new file instead of truncating, because a database that has been replaced may
         // still write to the old one.
         remove(fileNumberInUse);
         file = disk.open(path(), Disk.OWNER_FILE, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.CREATE);
-        disk.syncDirectory(requireNonNull(name.toAbsolutePath().getParent()));
+        disk.syncDirectory(requireNonNull(basePath.toAbsolutePath().getParent()));
     }
 
-    private void begin(int newNumber) throws IOException {
+    private void switchToFile(int newNumber) throws IOException {
         close();
         fileNumberInUse = newNumber;
         size = 0;
-        hash = format;
+        hash = formatVersion;
     }
 
     /** Appends the first {@code length} bytes of an array as a record, and returns its position. */
@@ -154,24 +156,24 @@ public final class SideFile implements AutoCloseable {
         if (length <= 0 || length > RECORD_BYTES_MAX) {
             throw new IllegalArgumentException("a record of " + length + " bytes");
         }
-        long head = headOf(record, length);
+        long header = headerOf(record, length);
         long position = size;
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment buffer = arena.allocate((long) Long.BYTES + length);
-            buffer.set(HEAD, 0, head);
+            buffer.set(HEADER, 0, header);
             MemorySegment.copy(record, 0, buffer, ValueLayout.JAVA_BYTE, Long.BYTES, length);
             requireNonNull(file).pwrite(buffer, position);
             // A sync of many megabytes at once would delay the write-ahead log's commits.
             file.startWriteback(position, buffer.byteSize());
         }
-        advance(head);
+        advance(header);
         return position;
     }
 
-    /** Adds the record with this head to the size and to the hash. */
-    private void advance(long head) {
-        size += Long.BYTES + (int) head;
-        hash = Long.rotateLeft((hash ^ head) * 0x9E3779B97F4A7C15L, 31);
+    /** Adds the record with this header to the size and to the hash. */
+    private void advance(long header) {
+        size += Long.BYTES + (int) header;
+        hash = Long.rotateLeft((hash ^ header) * 0x9E3779B97F4A7C15L, 31);
     }
 
     /** Makes the records durable, and returns their mark. */
@@ -210,7 +212,7 @@ public final class SideFile implements AutoCloseable {
     }
 
     private Path path(int fileNumber) {
-        return name.resolveSibling(name.getFileName() + "." + fileNumber);
+        return basePath.resolveSibling(basePath.getFileName() + "." + fileNumber);
     }
 
     /** Deletes the files that are not open. */
@@ -228,8 +230,8 @@ public final class SideFile implements AutoCloseable {
     }
 
     /**
-     * Whether a write has only failed for lack of space. A database can do without these records
-     * then.
+     * Whether a write has failed for lack of space. That is not fatal, because a database can do
+     * without these records.
      */
     public static boolean isOutOfSpace(IOException failure) {
         return failure instanceof PosixException e

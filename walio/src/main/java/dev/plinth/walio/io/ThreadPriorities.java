@@ -5,7 +5,8 @@ import java.util.List;
 
 /**
  * Changes the priorities of this process's threads, including those of the virtual machine. Java's
- * own priorities have no effect on Linux.
+ * own priorities have no effect on Linux. This class also tells whether a thread is running or
+ * waiting for a core.
  */
 public final class ThreadPriorities {
     /**
@@ -16,7 +17,10 @@ public final class ThreadPriorities {
 
     private static final int CALLING_THREAD = 0;
 
-    /** The position of the nice value among the fields after the name in a thread's status. */
+    /**
+     * The index of the nice value in a thread's {@code stat} file, counted from the field after the
+     * name.
+     */
     private static final int NICE_FIELD = 16;
 
     private ThreadPriorities() {}
@@ -32,15 +36,16 @@ public final class ThreadPriorities {
      */
     public static int lower(String prefix, int steps) throws IOException {
         int changed = 0;
-        for (ProcessThreads.Found thread : ProcessThreads.named(List.of(prefix))) {
-            changed += setNice(thread.id(), nice(thread.status()) + steps) ? 1 : 0;
+        for (ProcessThreads.NativeThread thread : ProcessThreads.withNamePrefix(List.of(prefix))) {
+            changed += setNice(thread.id(), nice(thread.stat()) + steps) ? 1 : 0;
         }
         return changed;
     }
 
     /** Like {@link #lower}, for the calling platform thread. Returns false if that has failed. */
     public static boolean lowerOwn(int steps) {
-        if (!OptionalCall.GETPRIORITY.isSafe()) {
+        // A sandbox may kill the process for this call.
+        if (!OptionalCall.GETPRIORITY.isSurvivable()) {
             return false;
         }
         int nice = (int) CFunction.named("getpriority").call(PRIO_PROCESS, CALLING_THREAD, 0, 0);
@@ -53,20 +58,20 @@ public final class ThreadPriorities {
      * @throws IOException if the threads cannot be listed
      */
     public static boolean wantsCore(String prefix) throws IOException {
-        // A status reads "ID (NAME) STATE ...", and the state R means running or runnable.
-        return ProcessThreads.named(List.of(prefix)).stream()
-                .map(ProcessThreads.Found::status)
-                .anyMatch(status -> status.startsWith("R", status.lastIndexOf(')') + 2));
+        // A stat file reads "ID (NAME) STATE ...", and the state R means running or runnable.
+        return ProcessThreads.withNamePrefix(List.of(prefix)).stream()
+                .map(ProcessThreads.NativeThread::stat)
+                .anyMatch(stat -> stat.startsWith("R", stat.lastIndexOf(')') + 2));
     }
 
     /** Parses the nice value from the content of a thread's {@code stat} file. */
-    static int nice(String status) {
+    static int nice(String stat) {
         return Integer.parseInt(
-                status.substring(status.lastIndexOf(')') + 2).split(" ", -1)[NICE_FIELD]);
+                stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[NICE_FIELD]);
     }
 
     private static boolean setNice(int thread, int nice) {
-        return OptionalCall.SETPRIORITY.isSafe()
+        return OptionalCall.SETPRIORITY.isSurvivable()
                 && (int) CFunction.named("setpriority").call(PRIO_PROCESS, thread, nice, 0) == 0;
     }
 }

@@ -9,10 +9,11 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
- * Sets how long Linux lets a thread run at a time. A thread that wakes up takes the core at once
- * from one with a longer slice. Otherwise it may wait for the next timer tick, which can be 4 ms
- * away. Unlike a priority, a slice does not change a thread's share of a busy core, so nobody
- * starves. It needs no privileges, and new threads inherit it. Kernels before 6.12 ignore it.
+ * Sets a thread's <em>time slice</em>: how long Linux lets it run at a time. A waking thread
+ * preempts the running one at once if its own slice is shorter. Otherwise it may wait for the next
+ * timer tick, which can be 4 ms away. Unlike a priority, a slice does not change a thread's share
+ * of a busy core, so nobody starves. Setting it needs no privileges, and new threads inherit it.
+ * Kernels before 6.12 ignore it.
  */
 public final class TimeSlices {
     // The size of the first version of struct sched_attr, and the offsets of two of its fields.
@@ -37,7 +38,7 @@ public final class TimeSlices {
      */
     public static int set(List<String> prefixes, long nanos) throws IOException {
         int changed = 0;
-        for (ProcessThreads.Found thread : ProcessThreads.named(prefixes)) {
+        for (ProcessThreads.NativeThread thread : ProcessThreads.withNamePrefix(prefixes)) {
             changed += set(thread.id(), nanos) ? 1 : 0;
         }
         return changed;
@@ -49,10 +50,12 @@ public final class TimeSlices {
     }
 
     /** The slice of the calling thread; 0 if the kernel does not say. */
-    static long own() {
+    static long ownSliceNanos() {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
-            return read(CALLING_THREAD, attributes) ? attributes.get(JAVA_LONG, RUNTIME_OFFSET) : 0;
+            return readAttributes(CALLING_THREAD, attributes)
+                    ? attributes.get(JAVA_LONG, RUNTIME_OFFSET)
+                    : 0;
         }
     }
 
@@ -62,27 +65,28 @@ public final class TimeSlices {
             // value. A thread with another scheduling policy is left alone: the operator has chosen
             // that.
             MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
-            if (!read(thread, attributes)
+            if (!readAttributes(thread, attributes)
                     || attributes.get(JAVA_INT, POLICY_OFFSET) != SCHED_OTHER) {
                 return false;
             }
             attributes.set(JAVA_LONG, RUNTIME_OFFSET, nanos);
-            return call(OptionalCall.SCHED_SETATTR, thread, attributes, /* sizeOrFlags= */ 0);
+            return syscall(OptionalCall.SCHED_SETATTR, thread, attributes, /* sizeOrFlags= */ 0);
         }
     }
 
-    private static boolean read(int thread, MemorySegment attributes) {
-        return call(OptionalCall.SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
+    private static boolean readAttributes(int thread, MemorySegment attributes) {
+        return syscall(OptionalCall.SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
     }
 
     /**
      * Makes a system call by its number, and returns whether it has succeeded. The number is needed
      * because the C library has functions for these calls only since 2025.
      */
-    private static boolean call(
+    private static boolean syscall(
             OptionalCall call, long thread, MemorySegment attributes, long sizeOrFlags) {
-        return call.isSafe()
-                && SYSCALL.callWith(
+        // Skip the call if a seccomp filter might kill the process for it.
+        return call.isSurvivable()
+                && SYSCALL.callWithMemory(
                                 attributes, call.number, thread, attributes.address(), sizeOrFlags)
                         == 0;
     }

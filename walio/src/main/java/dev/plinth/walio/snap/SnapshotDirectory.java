@@ -81,7 +81,7 @@ public final class SnapshotDirectory {
             return;
         }
         byte[] bytes = SnapshotFile.encode(message);
-        Path temporary = temporary();
+        Path temporary = newTemporaryPath();
         try (DiskFile file =
                         disk.open(
                                 temporary,
@@ -108,8 +108,8 @@ public final class SnapshotDirectory {
     }
 
     /**
-     * The newest readable {@code .snap} file whose index and term are those of one of the snapshot
-     * marks of the log. Renames unreadable files to .broken.
+     * Returns the newest readable {@code .snap} file whose index and term match one of the log's
+     * snapshot marks. Renames unreadable files to .broken.
      */
     public Optional<SnapshotFile> newestOf(List<SnapshotMark> marks) throws IOException {
         return newest(file ->
@@ -154,13 +154,13 @@ public final class SnapshotDirectory {
      * each unexpected file.
      */
     public List<String> names() throws IOException {
-        // The pattern below matches the database, and the files with its page checksums and its
-        // saved key index.
         List<String> names = new ArrayList<>();
         for (String name : disk.list(directory)) {
             if (name.endsWith(SNAP)) {
                 names.add(name);
             } else if (!name.matches("db(\\.(sums|index)\\.[01])?")) {
+                // The pattern matches the other expected files: the database, its page checksums
+                // and its saved key index.
                 LOG.log(
                         System.Logger.Level.WARNING,
                         "found unexpected non-snap file; skipping: path={0}",
@@ -190,7 +190,7 @@ public final class SnapshotDirectory {
 
     /** Starts receiving a database from a leader. */
     public ReceivedDatabase receive() throws IOException {
-        return new ReceivedDatabase(disk, directory, temporary());
+        return new ReceivedDatabase(disk, directory, newTemporaryPath());
     }
 
     /** Path of the received database for an index. */
@@ -279,7 +279,7 @@ public final class SnapshotDirectory {
 
     // ---- names ----
 
-    private Path temporary() {
+    private Path newTemporaryPath() {
         return directory.resolve(TEMPORARY_PREFIX + HEX.toHexDigits(random.nextLong()));
     }
 

@@ -375,11 +375,11 @@ class StorageInspectorTest {
                         5 1 8:x / /bad rw - tmpfs none rw
                         6 1 99999999999:1 / /bad rw - tmpfs none rw
                         """);
-        assertThat(table.of("/var/lib").orElseThrow().type()).isEqualTo("btrfs");
-        assertThat(table.of("/variant").orElseThrow().type()).isEqualTo("ext4");
-        assertThat(table.of("/var/lib x/a").orElseThrow().type()).isEqualTo("tmpfs");
-        assertThat(table.of("/bad").orElseThrow().type()).isEqualTo("ext4");
-        assertThat(MountTable.parse("").of("/x")).isEmpty();
+        assertThat(table.mountContaining("/var/lib").orElseThrow().type()).isEqualTo("btrfs");
+        assertThat(table.mountContaining("/variant").orElseThrow().type()).isEqualTo("ext4");
+        assertThat(table.mountContaining("/var/lib x/a").orElseThrow().type()).isEqualTo("tmpfs");
+        assertThat(table.mountContaining("/bad").orElseThrow().type()).isEqualTo("ext4");
+        assertThat(MountTable.parse("").mountContaining("/x")).isEmpty();
     }
 
     @ParameterizedTest
@@ -404,7 +404,7 @@ class StorageInspectorTest {
         Path table = directory.resolve("mountinfo");
         Files.writeString(table, "1 0 8:1 / /daten/müller rw - ext4 /dev/sda1 rw\n");
         String text = new LinuxSystemView(new LinuxDisk()).text(table.toString()).orElseThrow();
-        assertThat(MountTable.parse(text).of("/daten/müller/etcd")).isPresent();
+        assertThat(MountTable.parse(text).mountContaining("/daten/müller/etcd")).isPresent();
     }
 
     @Test

@@ -19,7 +19,7 @@ class CFunctionTest {
             long format = arena.allocateFrom("%d %ld %u %d").address();
             long length =
                     CFunction.named("snprintf")
-                            .callWith(text, text.address(), 64, format, -1, 1L << 40, 3, -4);
+                            .callWithMemory(text, text.address(), 64, format, -1, 1L << 40, 3, -4);
             assertEquals("-1 1099511627776 3 -4", text.getString(0));
             assertEquals(21, (int) length);
         }
@@ -36,12 +36,12 @@ class CFunctionTest {
         MemorySegment freed;
         try (Arena arena = Arena.ofShared()) {
             freed = arena.allocate(1);
-            long _ = MEMSET.callWith(freed, freed.address(), 7, 1, 0);
+            long _ = MEMSET.callWithMemory(freed, freed.address(), 7, 1, 0);
             assertEquals(7, freed.get(JAVA_BYTE, 0));
         }
         assertThrows(
                 IllegalStateException.class,
-                () -> MEMSET.callWith(freed, freed.address(), 7, 0, 0));
+                () -> MEMSET.callWithMemory(freed, freed.address(), 7, 0, 0));
     }
 
     @Test
@@ -49,7 +49,7 @@ class CFunctionTest {
         MemorySegment heap = MemorySegment.ofArray(new byte[1]);
         assertThrows(
                 IllegalArgumentException.class,
-                () -> MEMSET.callWith(heap, heap.address(), 7, 0, 0));
+                () -> MEMSET.callWithMemory(heap, heap.address(), 7, 0, 0));
     }
 
     @Test

@@ -25,11 +25,11 @@ class DeviceReadCounterTest {
     void followsTheSectorsUntilItIsClosed() throws IOException {
         DeviceReadCounter counter = new DeviceReadCounter(disk);
         try (counter) {
-            assertThat(counter.sectors()).isEqualTo(4096);
+            assertThat(counter.sectorsRead()).isEqualTo(4096);
             Files.writeString(disk.resolve("stat"), "76278640 207099 252164882000 541426\n");
-            assertThat(counter.sectors()).isEqualTo(252_164_882_000L);
+            assertThat(counter.sectorsRead()).isEqualTo(252_164_882_000L);
         }
-        assertThat(counter.sectors()).isEqualTo(Mapping.UNKNOWN);
+        assertThat(counter.sectorsRead()).isEqualTo(Mapping.UNKNOWN);
     }
 
     @Test
@@ -60,7 +60,7 @@ class DeviceReadCounterTest {
 
     private static long sectorsOf(Path device) {
         try (DeviceReadCounter counter = new DeviceReadCounter(device)) {
-            return counter.sectors();
+            return counter.sectorsRead();
         }
     }
 }

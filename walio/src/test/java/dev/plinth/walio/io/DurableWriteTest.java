@@ -16,6 +16,6 @@ class DurableWriteTest {
         "nfs, 0x6969, false"
     })
     void onlyFileSystemsThatSyncAreTrusted(String name, String magic, boolean isKnown) {
-        assertThat(DurableWrite.isFlagTrusted(Long.decode(magic))).as(name).isEqualTo(isKnown);
+        assertThat(DurableWrite.honoursDsync(Long.decode(magic))).as(name).isEqualTo(isKnown);
     }
 }

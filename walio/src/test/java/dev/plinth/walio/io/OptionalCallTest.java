@@ -19,7 +19,7 @@ class OptionalCallTest {
                         .kill(punished)
                         .run(() ->
                                 Arrays.stream(OptionalCall.values())
-                                        .filter(call -> !call.tryOut())
+                                        .filter(call -> !call.testSurvival())
                                         .toList());
         assertThat(unsafe).containsExactly(punished);
         assertThat(CFunction.named("prctl").call(PR_GET_DUMPABLE, 0, 0, 0)).isOne();
@@ -29,7 +29,7 @@ class OptionalCallTest {
     void aCallThatFailsIsSafeButNotAllowed() throws Exception {
         Sandbox sandbox = new Sandbox().deny(Sandbox.Call.MINCORE, Errno.EPERM);
         OptionalCall call = OptionalCall.MINCORE;
-        assertThat(sandbox.run(() -> call.tryOut() && !call.isAllowed())).isTrue();
+        assertThat(sandbox.run(() -> call.testSurvival() && !call.isAllowed())).isTrue();
         assertThat(OptionalCall.TIMERFD_CREATE.isAllowed()).isTrue();
     }
 

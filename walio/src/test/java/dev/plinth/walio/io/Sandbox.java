@@ -131,7 +131,7 @@ public final class Sandbox {
             assertThat((int) prctl.call(PR_SET_NO_NEW_PRIVS, 1, 0, 0)).isZero();
             assertThat(
                             (int)
-                                    prctl.callWith(
+                                    prctl.callWithMemory(
                                             filter,
                                             PR_SET_SECCOMP,
                                             SECCOMP_MODE_FILTER,

@@ -14,21 +14,21 @@ import org.junit.jupiter.api.Test;
 class TimeSlicesTest {
     @Test
     void onlyTheNamedThreadGetsTheSliceAndKeepsItsPriority() throws Exception {
-        long before = TimeSlices.own();
+        long before = TimeSlices.ownSliceNanos();
         assumeTrue(before > 0, "this kernel has no slices");
         FutureTask<Long> sliced =
                 new FutureTask<>(() -> {
                     assertEquals(1, ThreadPriorities.lower("to be sliced", 2));
                     int nice = ownNice();
                     assertEquals(1, TimeSlices.set(List.of("nobody", "to be sliced"), 20_000_000));
-                    assertEquals(20_000_000, TimeSlices.own());
+                    assertEquals(20_000_000, TimeSlices.ownSliceNanos());
                     assertEquals(nice, ownNice());
                     assertTrue(TimeSlices.setOwn(300_000));
-                    return TimeSlices.own();
+                    return TimeSlices.ownSliceNanos();
                 });
         Thread.ofPlatform().name("to be sliced").start(sliced);
         assertEquals(300_000, sliced.get());
-        assertEquals(before, TimeSlices.own());
+        assertEquals(before, TimeSlices.ownSliceNanos());
     }
 
     private static int ownNice() throws IOException {

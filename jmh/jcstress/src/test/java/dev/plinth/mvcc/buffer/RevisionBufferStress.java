@@ -57,7 +57,7 @@ public class RevisionBufferStress {
 
     private static int valueIn(RevisionSegment[] segments, long revision) {
         for (int i = segments.length - 1; i >= 0; i--) {
-            if (segments[i].reaches(revision, 0)) {
+            if (segments[i].startsAtOrBefore(revision, 0)) {
                 int offset = segments[i].offset(segments[i].entry(revision, 0));
                 return segments[i].data()[offset];
             }

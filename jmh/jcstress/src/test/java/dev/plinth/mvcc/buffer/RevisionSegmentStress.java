@@ -19,7 +19,7 @@ import org.openjdk.jcstress.infra.results.II_Result;
 @State
 public class RevisionSegmentStress {
     /** One try would rarely meet the few instructions in which a revision begins. */
-    private static final int REVISIONS = RevisionSegment.ENTRIES;
+    private static final int REVISIONS = RevisionSegment.ENTRIES_MAX;
 
     private final RevisionSegment segment = new RevisionSegment(1, 0, REVISIONS, REVISIONS);
     private volatile int published;
@@ -46,10 +46,10 @@ public class RevisionSegmentStress {
         int revision;
         do {
             revision = published;
-            if (segment.entriesUpTo(revision) != revision) {
+            if (segment.entryCountUpTo(revision) != revision) {
                 result.r1++;
             }
-            if (segment.main(revision - 1) != revision) {
+            if (segment.mainRevision(revision - 1) != revision) {
                 result.r2++;
             }
         } while (revision < REVISIONS);

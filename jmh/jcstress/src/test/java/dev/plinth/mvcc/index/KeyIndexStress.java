@@ -39,7 +39,7 @@ public class KeyIndexStress {
         index.put(LEFT, revision, 0, scratch);
         index.put(RIGHT, revision, 1, scratch);
         published = index.publish();
-        index.published(epochs.advance());
+        index.retireReplacedNodes(epochs.advance());
     }
 
     /** Publishes twice. */
@@ -56,9 +56,9 @@ public class KeyIndexStress {
         int root = published;
         KeyState found = new KeyState();
         reader.find(root, LEFT, Long.MAX_VALUE, found);
-        result.r1 = found.mod;
+        result.r1 = found.modRevision;
         reader.find(root, RIGHT, Long.MAX_VALUE, found);
-        result.r2 = found.mod;
+        result.r2 = found.modRevision;
         epochs.unpin(ticket);
     }
 

@@ -69,25 +69,27 @@ public final class PlainWrite {
     public boolean readGuardedPut(byte[] array, int offset, int length) {
         begin(array, offset);
         int end = offset + length;
-        int compareEnd = enter(TXN_COMPARE, end);
-        long target = number(COMPARE_TARGET, compareEnd);
+        int compareEnd = enterField(TXN_COMPARE, end);
+        long target = readVarintField(COMPARE_TARGET, compareEnd);
         comparesMod = target == TARGET_MOD;
-        int comparedKeyEnd = enter(COMPARE_KEY, compareEnd);
+        int comparedKeyEnd = enterField(COMPARE_KEY, compareEnd);
         int comparedKeyOffset = at;
         at = comparedKeyEnd;
-        revision = number(comparesMod ? COMPARE_MOD_REVISION : COMPARE_CREATE_REVISION, compareEnd);
+        revision =
+                readVarintField(
+                        comparesMod ? COMPARE_MOD_REVISION : COMPARE_CREATE_REVISION, compareEnd);
         isPlain &= at == compareEnd && (comparesMod || target == TARGET_CREATE);
 
-        int successEnd = enter(TXN_SUCCESS, end);
-        isPlain &= enter(OP_PUT, successEnd) == successEnd;
+        int successEnd = enterField(TXN_SUCCESS, end);
+        isPlain &= enterField(OP_PUT, successEnd) == successEnd;
         readPutFields(successEnd);
         isPlain &= equalsPutKey(comparedKeyOffset, comparedKeyEnd);
 
         if (at < end) {
             // The failure branch may only be a get of the same key, without options.
-            isPlain &= enter(TXN_FAILURE, end) == end;
-            isPlain &= enter(OP_RANGE, end) == end;
-            isPlain &= enter(RANGE_KEY, end) == end;
+            isPlain &= enterField(TXN_FAILURE, end) == end;
+            isPlain &= enterField(OP_RANGE, end) == end;
+            isPlain &= enterField(RANGE_KEY, end) == end;
             isPlain &= equalsPutKey(at, end);
         }
         data = NONE;
@@ -101,14 +103,14 @@ public final class PlainWrite {
     }
 
     private void readPutFields(int end) {
-        keyEnd = enter(PUT_KEY, end);
+        keyEnd = enterField(PUT_KEY, end);
         keyOffset = at;
         at = keyEnd;
-        int valueEnd = at < end && data[at] == PUT_VALUE ? enter(PUT_VALUE, end) : at;
+        int valueEnd = at < end && data[at] == PUT_VALUE ? enterField(PUT_VALUE, end) : at;
         valueOffset = at;
         valueLength = valueEnd - at;
         at = valueEnd;
-        lease = number(PUT_LEASE, end);
+        lease = readVarintField(PUT_LEASE, end);
         isPlain &= at == end && keyEnd > keyOffset;
     }
 
@@ -120,8 +122,8 @@ public final class PlainWrite {
      * Moves to the content of a field that must come next, and returns where the content ends.
      * Clears {@link #isPlain} if the field is missing or goes beyond {@code end}.
      */
-    private int enter(int tag, int end) {
-        long length = at < end && data[at] == tag ? number(tag, end) : -1;
+    private int enterField(int tag, int end) {
+        long length = at < end && data[at] == tag ? readVarintField(tag, end) : -1;
         if (length < 0 || length > end - at) {
             isPlain = false;
             return at;
@@ -130,7 +132,7 @@ public final class PlainWrite {
     }
 
     /** Reads the number after a tag. Returns 0 if that tag does not come next. */
-    private long number(int tag, int end) {
+    private long readVarintField(int tag, int end) {
         if (at >= end || data[at] != tag) {
             return 0;
         }

@@ -79,7 +79,7 @@ public final class ContenderQueue<E extends Exception> {
         ByteString key = prefix.concat(ByteString.copyFromUtf8(Long.toString(lease, 16)));
         TxnResponse entered =
                 store.txn(
-                        ifPlaceHeld(new Place(key, /* createRevision= */ 0))
+                        ifCreateRevisionMatches(new Place(key, /* createRevision= */ 0))
                                 .addSuccess(put(key, value, lease))
                                 .addSuccess(read(oldest()))
                                 .addFailure(read(key))
@@ -88,8 +88,8 @@ public final class ContenderQueue<E extends Exception> {
         long created =
                 entered.getSucceeded()
                         ? entered.getHeader().getRevision()
-                        : range(entered, 0).getKvs(0).getCreateRevision();
-        RangeResponse oldest = range(entered, 1);
+                        : rangeResponseAt(entered, 0).getKvs(0).getCreateRevision();
+        RangeResponse oldest = rangeResponseAt(entered, 1);
         boolean isFirst =
                 oldest.getKvsCount() == 0 || oldest.getKvs(0).getCreateRevision() == created;
         return new Entry(new Place(key, created), isFirst, entered);
@@ -109,23 +109,25 @@ public final class ContenderQueue<E extends Exception> {
                         .setKeysOnly(true)
                         .build();
         TxnRequest check =
-                ifPlaceHeld(place)
+                ifCreateRevisionMatches(place)
                         .addSuccess(read(predecessor))
                         .addSuccess(read(place.key()))
                         .build();
         while (true) {
-            TxnResponse now = store.txn(check);
-            if (!now.getSucceeded()) {
+            TxnResponse response = store.txn(check);
+            if (!response.getSucceeded()) {
                 return null;
             }
-            if (range(now, 0).getKvsCount() == 0) {
-                return range(now, 1).toBuilder().setHeader(now.getHeader()).build();
+            if (rangeResponseAt(response, 0).getKvsCount() == 0) {
+                return rangeResponseAt(response, 1).toBuilder()
+                        .setHeader(response.getHeader())
+                        .build();
             }
-            ByteString predecessorKey = range(now, 0).getKvs(0).getKey();
+            ByteString predecessorKey = rangeResponseAt(response, 0).getKvs(0).getKey();
             // Drop the responses before waiting: the contender's own value may be large, and the
             // wait long.
-            now = now.toBuilder().clearResponses().build();
-            if (!store.awaitDeletion(predecessorKey, now.getHeader().getRevision())) {
+            response = response.toBuilder().clearResponses().build();
+            if (!store.awaitDeletion(predecessorKey, response.getHeader().getRevision())) {
                 return null;
             }
         }
@@ -133,14 +135,15 @@ public final class ContenderQueue<E extends Exception> {
 
     /** Changes a contender's value. The transaction succeeds unless the place is lost. */
     public TxnResponse proclaim(Place place, long lease, ByteString value) throws E {
-        return store.txn(ifPlaceHeld(place).addSuccess(put(place.key(), value, lease)).build());
+        return store.txn(
+                ifCreateRevisionMatches(place).addSuccess(put(place.key(), value, lease)).build());
     }
 
     /** Leaves the queue, unless the place is already lost. So it does no harm to repeat this. */
     public TxnResponse leave(Place place) throws E {
         DeleteRangeRequest.Builder deletion = DeleteRangeRequest.newBuilder().setKey(place.key());
         return store.txn(
-                ifPlaceHeld(place)
+                ifCreateRevisionMatches(place)
                         .addSuccess(RequestOp.newBuilder().setRequestDeleteRange(deletion))
                         .build());
     }
@@ -149,7 +152,7 @@ public final class ContenderQueue<E extends Exception> {
      * Begins a transaction that succeeds only if the key still has the place's create revision.
      * With the revision 0, it succeeds only if the key does not exist.
      */
-    private static TxnRequest.Builder ifPlaceHeld(Place place) {
+    private static TxnRequest.Builder ifCreateRevisionMatches(Place place) {
         return TxnRequest.newBuilder()
                 .addCompare(
                         Compare.newBuilder()
@@ -173,7 +176,7 @@ public final class ContenderQueue<E extends Exception> {
         return RequestOp.newBuilder().setRequestRange(request).build();
     }
 
-    private static RangeResponse range(TxnResponse response, int index) {
+    private static RangeResponse rangeResponseAt(TxnResponse response, int index) {
         return response.getResponses(index).getResponseRange();
     }
 }

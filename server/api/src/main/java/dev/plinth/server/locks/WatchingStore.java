@@ -9,9 +9,9 @@ import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
 
 /**
- * The base class for a {@link ContenderQueue.Store} that waits for other contenders with ordinary
- * watches, as etcd's Go client does. It can also report the leaders of an election. A subclass
- * supplies the reads, transactions and watches.
+ * The base class for the {@link ContenderQueue.Store} of a lock or an election. It waits for the
+ * other contenders with ordinary watches, as etcd's Go client does. It can also report the leaders
+ * of an election. A subclass supplies the reads, transactions and watches.
  *
  * @param <E> what reading and watching may throw
  */
@@ -41,7 +41,7 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
     @Override
     public final boolean awaitDeletion(ByteString key, long revision)
             throws E, InterruptedException {
-        this.<E>follow(key, revision, _ -> {});
+        this.<E>watchUntilDeleted(key, revision, _ -> {});
         return true;
     }
 
@@ -53,13 +53,14 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
     /** Reports the leaders of an election until something fails or the thread is interrupted. */
     public final <X extends Exception> void observe(ByteString name, Observer<X> observer)
             throws E, X, InterruptedException {
-        RangeRequest oldest = new ContenderQueue<>(name, this).oldest();
+        RangeRequest oldestKeyRequest = new ContenderQueue<>(name, this).oldest();
         while (true) {
-            RangeResponse leader = awaitLeader(oldest);
+            RangeResponse leader = awaitLeader(oldestKeyRequest);
             observer.leads(leader);
             // Drop the value before waiting: it may be large, and the wait long.
             leader = withoutValue(leader);
-            follow(leader.getKvs(0).getKey(), leader.getHeader().getRevision() + 1, observer);
+            watchUntilDeleted(
+                    leader.getKvs(0).getKey(), leader.getHeader().getRevision() + 1, observer);
         }
     }
 
@@ -72,13 +73,15 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
         return response(leader.getHeader(), KeyValue.newBuilder().setKey(key).build());
     }
 
-    private RangeResponse awaitLeader(RangeRequest oldest) throws E, InterruptedException {
-        RangeResponse present = range(oldest);
+    private RangeResponse awaitLeader(RangeRequest oldestKeyRequest)
+            throws E, InterruptedException {
+        RangeResponse present = range(oldestKeyRequest);
         if (present.getKvsCount() > 0) {
             return present;
         }
         long revision = present.getHeader().getRevision();
-        try (Changes<E> changes = watch(oldest.getKey(), oldest.getRangeEnd(), revision)) {
+        try (Changes<E> changes =
+                watch(oldestKeyRequest.getKey(), oldestKeyRequest.getRangeEnd(), revision)) {
             while (true) {
                 WatchResponse response = changes.next();
                 for (Event event : response.getEventsList()) {
@@ -98,8 +101,8 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
     /**
      * Reports each new value of a key, from the revision {@code from} on, until the key is deleted.
      */
-    private <X extends Exception> void follow(ByteString key, long from, Observer<X> observer)
-            throws E, X, InterruptedException {
+    private <X extends Exception> void watchUntilDeleted(
+            ByteString key, long from, Observer<X> observer) throws E, X, InterruptedException {
         try (Changes<E> changes = watch(key, ByteString.EMPTY, from)) {
             while (true) {
                 WatchResponse response = changes.next();

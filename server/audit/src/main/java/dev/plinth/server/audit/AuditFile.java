@@ -30,10 +30,10 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     private FileChannel channel;
 
     /** Identifies the open file. */
-    private @Nullable Object identity;
+    private @Nullable Object fileKey;
 
     /** Whether a full disk has left a part of a line, whose rest must go to the same file. */
-    private boolean isWithinLine;
+    private boolean hasPartialLine;
 
     /**
      * Opens the file. If it is new, only its owner may read it.
@@ -45,7 +45,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
         this.bytesMax = bytesMax;
         this.rotation = rotation;
         this.channel = open(path);
-        this.identity = identityAt(path);
+        this.fileKey = fileKeyAt(path);
         endTornLine();
     }
 
@@ -59,7 +59,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
     }
 
-    private static @Nullable Object identityAt(Path path) throws IOException {
+    private static @Nullable Object fileKeyAt(Path path) throws IOException {
         try {
             return Files.readAttributes(path, BasicFileAttributes.class).fileKey();
         } catch (NoSuchFileException _) {
@@ -87,7 +87,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
 
     @Override
     public void write(ByteBuffer bytes) throws IOException {
-        if (isWithinLine) {
+        if (hasPartialLine) {
             // The buffer begins with the rest of the interrupted line.
             int end = bytes.position();
             while (bytes.get(end) != '\n') {
@@ -108,8 +108,8 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     }
 
     /**
-     * Writes the rest of a line that a full disk has interrupted. Drops the rest if the operator
-     * has made room by deleting or truncating the file with the line's start.
+     * Writes the rest of a line that a full disk has interrupted. Drops the rest if the line's
+     * start is gone, because the operator has deleted or truncated the file to make room.
      */
     private void finishLine(ByteBuffer rest) throws IOException {
         try {
@@ -119,20 +119,20 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
         } catch (IOException e) {
             // If the open file was renamed or deleted, writing to it may fail forever. That must
             // not hold up the new file.
-            if (Objects.equals(identity, identityAt(path))) {
+            if (Objects.equals(fileKey, fileKeyAt(path))) {
                 throw e;
             }
         }
         rest.position(rest.limit());
-        isWithinLine = false;
+        hasPartialLine = false;
     }
 
     /** Opens the path again if the open file was renamed or deleted. */
     private void reopenIfMoved() throws IOException {
-        if (identity == null || !identity.equals(identityAt(path))) {
+        if (fileKey == null || !fileKey.equals(fileKeyAt(path))) {
             FileChannel old = channel;
             channel = open(path);
-            identity = identityAt(path);
+            fileKey = fileKeyAt(path);
             old.close();
         }
     }
@@ -140,7 +140,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     private void append(ByteBuffer bytes) throws IOException {
         while (bytes.hasRemaining()) {
             if (channel.write(bytes) > 0) {
-                isWithinLine = bytes.get(bytes.position() - 1) != '\n';
+                hasPartialLine = bytes.get(bytes.position() - 1) != '\n';
             }
         }
     }

@@ -46,7 +46,8 @@ public final class AuditLog implements AutoCloseable {
         this.queue =
                 new AuditQueue(
                         file,
-                        (keyspace, lines) -> AuditLine.ofLost(keyspace, lines, clock),
+                        (keyspace, lines) ->
+                                AuditLineFormatter.formatLostCount(keyspace, lines, clock),
                         clock::monotonicNanos,
                         metrics,
                         log);
@@ -110,13 +111,14 @@ public final class AuditLog implements AutoCloseable {
      */
     public void observe(ServiceContext services, String keyspace) {
         CallObservers observers = services.measurements().observers();
-        AuditLine lines =
-                new AuditLine(keyspace, observers, services.state().auth()::hasUser, clock);
+        AuditLineFormatter formatter =
+                new AuditLineFormatter(
+                        keyspace, observers, services.state().auth()::hasUser, clock);
         observers.add(
                 new CallObserver() {
                     @Override
-                    public void ended(EndedCall call) {
-                        String line = lines.of(call);
+                    public void onCallEnded(EndedCall call) {
+                        String line = formatter.format(call);
                         if (line != null) {
                             queue.add(keyspace, line);
                         }

@@ -39,7 +39,7 @@ public final class AuditProvider implements ExtensionProvider {
                         AuditLog.start(
                                 file,
                                 config.log().rotation(),
-                                member.around().metrics(),
+                                member.context().metrics(),
                                 clock,
                                 log);
                 member.parts().onClose("audit log", started);

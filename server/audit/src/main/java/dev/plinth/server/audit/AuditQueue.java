@@ -19,13 +19,12 @@ import java.util.function.LongSupplier;
  * disk. One thread writes them.
  *
  * <p>If the disk is slow or full, up to {@value #WAITING_BYTES_MAX} bytes wait, besides the batch
- * that is being written. Further lines are dropped and counted, and one line that says how many
- * they were takes their place.
+ * that is being written. Further lines are dropped, and a single line reports their number.
  *
  * <p>That limit is for the main store. All keyspaces share a second limit, which is twice as high.
  * A keyspace may add lines until its own backlog equals the space that is still free, so one
- * keyspace alone can fill at most half of that limit. The first few KiB of each keyspace in a batch
- * are always accepted. So a keyspace that floods the log loses only its own lines.
+ * keyspace alone can fill at most half of the shared limit. In each batch, a keyspace's first few
+ * KiB are always accepted. So a keyspace that floods the log loses only its own lines.
  */
 final class AuditQueue {
     static final int WAITING_BYTES_MAX = 4 << 20;
@@ -43,14 +42,14 @@ final class AuditQueue {
     static final long HANG_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /** Makes the line that says how many of a store's lines were dropped. */
-    interface LostLine {
-        String of(String keyspace, long lines);
+    interface LostCountFormatter {
+        String format(String keyspace, long lines);
     }
 
     /** How many bytes one store has added since the last batch, and how many lines it has lost. */
-    private static final class Share {
+    private static final class Backlog {
         private long bytes;
-        private long lost;
+        private long lostLines;
     }
 
     /** Where the lines go. */
@@ -60,15 +59,15 @@ final class AuditQueue {
     }
 
     private final Target target;
-    private final LostLine lostLine;
-    private final LongSupplier nanos;
+    private final LostCountFormatter lostCountFormatter;
+    private final LongSupplier nanoClock;
     private final Counter lostLines;
     private final Log log;
 
     // Guarded by this object's lock.
     private List<byte[]> waiting = new ArrayList<>();
-    private Map<String, Share> shares = new HashMap<>();
-    private long keyspacesBytes;
+    private Map<String, Backlog> backlogs = new HashMap<>();
+    private long allKeyspacesBytes;
     private boolean isEnding;
 
     // Only for the thread that writes.
@@ -78,10 +77,15 @@ final class AuditQueue {
     private volatile boolean isWriting;
     private volatile long writeBeganNanos;
 
-    AuditQueue(Target target, LostLine lostLine, LongSupplier nanos, Metrics metrics, Log log) {
-        this.nanos = nanos;
+    AuditQueue(
+            Target target,
+            LostCountFormatter lostCountFormatter,
+            LongSupplier nanoClock,
+            Metrics metrics,
+            Log log) {
+        this.nanoClock = nanoClock;
         this.target = target;
-        this.lostLine = lostLine;
+        this.lostCountFormatter = lostCountFormatter;
         this.log = log;
         this.lostLines =
                 metrics.counter(
@@ -94,20 +98,21 @@ final class AuditQueue {
     }
 
     private boolean hangs() {
-        return isWriting && nanos.getAsLong() - writeBeganNanos > HANG_NANOS;
+        return isWriting && nanoClock.getAsLong() - writeBeganNanos > HANG_NANOS;
     }
 
     void add(String keyspace, String line) {
         byte[] bytes = line.getBytes(UTF_8);
         synchronized (this) {
-            Share share = shares.computeIfAbsent(keyspace, _ -> new Share());
+            Backlog backlog = backlogs.computeIfAbsent(keyspace, _ -> new Backlog());
             boolean isMain = keyspace.equals(MAIN);
-            long bytesMax = isMain ? WAITING_BYTES_MAX : 2L * WAITING_BYTES_MAX - keyspacesBytes;
+            long bytesMax = isMain ? WAITING_BYTES_MAX : 2L * WAITING_BYTES_MAX - allKeyspacesBytes;
             // The line that counts the lost lines comes last in its batch. To keep the order, a
             // store that has lost a line loses all further lines of the batch.
-            if (share.lost > 0
-                    || (share.bytes >= bytesMax && share.bytes + bytes.length > ASSURED_BYTES)) {
-                share.lost++;
+            if (backlog.lostLines > 0
+                    || (backlog.bytes >= bytesMax
+                            && backlog.bytes + bytes.length > ASSURED_BYTES)) {
+                backlog.lostLines++;
                 lostLines.increment();
                 return;
             }
@@ -115,8 +120,8 @@ final class AuditQueue {
                 notifyAll();
             }
             waiting.add(bytes);
-            share.bytes += bytes.length;
-            keyspacesBytes += isMain ? 0 : bytes.length;
+            backlog.bytes += bytes.length;
+            allKeyspacesBytes += isMain ? 0 : bytes.length;
         }
     }
 
@@ -126,13 +131,13 @@ final class AuditQueue {
      * @return false if the target has failed; call this again later
      */
     boolean write() {
-        writeBeganNanos = nanos.getAsLong();
+        writeBeganNanos = nanoClock.getAsLong();
         isWriting = true;
         try {
             if (unwritten.hasRemaining()) {
                 target.write(unwritten);
             }
-            unwritten = take();
+            unwritten = takeBatch();
             if (unwritten.hasRemaining()) {
                 target.write(unwritten);
             }
@@ -159,22 +164,22 @@ final class AuditQueue {
      * Removes the waiting lines and returns them as one batch, which ends with the lines that count
      * the dropped ones.
      */
-    private ByteBuffer take() {
+    private ByteBuffer takeBatch() {
         List<byte[]> taken;
-        Map<String, Share> counted;
+        Map<String, Backlog> takenBacklogs;
         synchronized (this) {
             taken = waiting;
-            counted = shares;
+            takenBacklogs = backlogs;
             waiting = new ArrayList<>();
-            shares = new HashMap<>();
-            keyspacesBytes = 0;
+            backlogs = new HashMap<>();
+            allKeyspacesBytes = 0;
         }
         long dropped = 0;
-        for (Map.Entry<String, Share> each : counted.entrySet()) {
-            long lost = each.getValue().lost;
+        for (Map.Entry<String, Backlog> each : takenBacklogs.entrySet()) {
+            long lost = each.getValue().lostLines;
             if (lost > 0) {
                 dropped += lost;
-                taken.add(lostLine.of(each.getKey(), lost).getBytes(UTF_8));
+                taken.add(lostCountFormatter.format(each.getKey(), lost).getBytes(UTF_8));
             }
         }
         if (dropped > 0) {

@@ -42,7 +42,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds to a line of the audit log what a request is about: keys, a lease, a member, a user or a
+ * Adds the subject of a request to a line of the audit log: keys, a lease, a member, a user or a
  * role.
  */
 final class AuditSubject {
@@ -55,7 +55,8 @@ final class AuditSubject {
      *
      * @param response null if the call has failed, or its response has only a header
      */
-    static void describe(MessageLite request, @Nullable MessageLite response, AuditFields line) {
+    static void describe(
+            MessageLite request, @Nullable MessageLite response, AuditLineBuilder line) {
         switch (request) {
             case PutRequest put ->
                     line.id("lease", put.getLease()).key("put", put.getKey(), NO_END);
@@ -86,10 +87,10 @@ final class AuditSubject {
     }
 
     private static void describeTransaction(
-            TxnRequest txn, @Nullable MessageLite response, AuditFields line) {
-        if (response instanceof TxnResponse done) {
-            line.flag("succeeded", done.getSucceeded());
-            addWrites(txn, done, line);
+            TxnRequest txn, @Nullable MessageLite response, AuditLineBuilder line) {
+        if (response instanceof TxnResponse txnResponse) {
+            line.flag("succeeded", txnResponse.getSucceeded());
+            addWrites(txn, txnResponse, line);
         } else {
             addAllKeys(txn, line);
         }
@@ -100,12 +101,16 @@ final class AuditSubject {
     }
 
     /** Adds the writes of the branches that were taken. */
-    private static void addWrites(TxnRequest txn, TxnResponse done, AuditFields line) {
-        List<RequestOp> branch = done.getSucceeded() ? txn.getSuccessList() : txn.getFailureList();
+    private static void addWrites(TxnRequest txn, TxnResponse txnResponse, AuditLineBuilder line) {
+        List<RequestOp> branch =
+                txnResponse.getSucceeded() ? txn.getSuccessList() : txn.getFailureList();
         for (int i = 0; i < branch.size(); i++) {
             RequestOp operation = branch.get(i);
             if (operation.hasRequestTxn()) {
-                addWrites(operation.getRequestTxn(), done.getResponses(i).getResponseTxn(), line);
+                addWrites(
+                        operation.getRequestTxn(),
+                        txnResponse.getResponses(i).getResponseTxn(),
+                        line);
             } else if (!operation.hasRequestRange()) {
                 addOperation(operation, line);
             }
@@ -113,19 +118,19 @@ final class AuditSubject {
     }
 
     /** Adds the keys of both branches and of the comparisons, because the branch is not known. */
-    private static void addAllKeys(TxnRequest txn, AuditFields line) {
+    private static void addAllKeys(TxnRequest txn, AuditLineBuilder line) {
         txn.getSuccessList().forEach(operation -> addOperation(operation, line));
         txn.getFailureList().forEach(operation -> addOperation(operation, line));
         addComparedKeys(txn, line);
     }
 
-    private static void addComparedKeys(TxnRequest txn, AuditFields line) {
+    private static void addComparedKeys(TxnRequest txn, AuditLineBuilder line) {
         for (Compare compare : txn.getCompareList()) {
             line.key("compare", compare.getKey(), compare.getRangeEnd());
         }
     }
 
-    private static void addOperation(RequestOp operation, AuditFields line) {
+    private static void addOperation(RequestOp operation, AuditLineBuilder line) {
         switch (operation.getRequestCase()) {
             case REQUEST_PUT -> line.key("put", operation.getRequestPut().getKey(), NO_END);
             case REQUEST_DELETE_RANGE ->
@@ -137,7 +142,7 @@ final class AuditSubject {
     }
 
     private static void describeClusterCall(
-            MessageLite request, @Nullable MessageLite response, AuditFields line) {
+            MessageLite request, @Nullable MessageLite response, AuditLineBuilder line) {
         switch (request) {
             case MemberAddRequest add ->
                     line.id(
@@ -170,7 +175,7 @@ final class AuditSubject {
                 .collect(Collectors.joining(","));
     }
 
-    private static void describeAuthCall(MessageLite request, AuditFields line) {
+    private static void describeAuthCall(MessageLite request, AuditLineBuilder line) {
         switch (request) {
             case AuthUserAddRequest add -> line.text("name", add.getName());
             case AuthUserGetRequest get -> line.text("name", get.getName());

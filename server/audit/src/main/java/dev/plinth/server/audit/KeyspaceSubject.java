@@ -35,9 +35,10 @@ record KeyspaceSubject(
                 return new KeyspaceSubject(
                         "DOWNLOAD", subject.keyspace, /* settings= */ null, /* force= */ false);
             }
-            // Only Transfer moves pieces of a snapshot. Other methods ignore such an action, so it
-            // must not keep their calls out of the log.
-            return subject.isPiece() && !method.endsWith("/Transfer")
+            // The audit log skips requests whose action transfers a piece. Only the method Transfer
+            // has such actions, and other methods ignore them. So remove the action there, or a
+            // client could use it to hide a call from the log.
+            return subject.transfersPiece() && !method.endsWith("/Transfer")
                     ? new KeyspaceSubject(
                             /* action= */ null, subject.keyspace, subject.settings, subject.force)
                     : subject;
@@ -50,11 +51,11 @@ record KeyspaceSubject(
      * Whether the request moves one piece of a snapshot. A snapshot has thousands of pieces, so the
      * audit log records only the beginning of its transfer.
      */
-    boolean isPiece() {
+    boolean transfersPiece() {
         return "WRITE_PIECE".equals(action) || "READ_PIECE".equals(action);
     }
 
-    void describe(AuditFields line) {
+    void describe(AuditLineBuilder line) {
         line.text("action", Objects.requireNonNullElse(action, ""))
                 .text("keyspace", Objects.requireNonNullElse(keyspace, ""));
         Address address = settings == null ? null : settings.address();

@@ -15,26 +15,26 @@ class KeyspaceSubjectTest {
 
     @Test
     void aChangeNamesWhoGetsAccess() {
-        AuditFields line = new AuditFields(false);
+        AuditLineBuilder line = new AuditLineBuilder(false);
         of("Change", "{action: CREATE, keyspace: shop, settings: {address: {clientNames: [a, b]}}}")
                 .describe(line);
-        assertThat(line.end())
+        assertThat(line.finish())
                 .isEqualTo(
                         "{\"action\":\"CREATE\",\"keyspace\":\"shop\",\"client_names\":\"a,b\"}\n");
     }
 
     @Test
     void operatorsSnapshotIsADownloadAlsoIfItIsStreamed() {
-        AuditFields line = new AuditFields(false);
+        AuditLineBuilder line = new AuditLineBuilder(false);
         of("Snapshot", "{keyspace: shop, action: READ_PIECE}").describe(line);
-        assertThat(line.end()).isEqualTo("{\"action\":\"DOWNLOAD\",\"keyspace\":\"shop\"}\n");
+        assertThat(line.finish()).isEqualTo("{\"action\":\"DOWNLOAD\",\"keyspace\":\"shop\"}\n");
     }
 
     @Test
     void piecesOfSnapshotsStayOutOfTheLogs() {
         String piece = "{\"action\":\"WRITE_PIECE\",\"data\":\"c2VjcmV0\"}";
-        assertThat(of("Transfer", piece).isPiece()).isTrue();
-        assertThat(of("Report", piece).isPiece()).isFalse();
+        assertThat(of("Transfer", piece).transfersPiece()).isTrue();
+        assertThat(of("Report", piece).transfersPiece()).isFalse();
         assertThat(RequestText.oneLine(StringValue.of(piece))).doesNotContain("c2VjcmV0");
     }
 }

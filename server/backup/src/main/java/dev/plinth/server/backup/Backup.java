@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The continuous backup of one store on one member. It has no threads, and works in steps. One
- * thread calls {@link #upload}, and another calls {@link #keepUp} for the maintenance, so that a
- * long copy delays no change. {@link BackupThreads} does that for the main store, and {@link
+ * thread calls {@link #upload}, and another calls {@link #maintain}, so that a long copy does not
+ * delay the upload of changes. {@link BackupThreads} does that for the main store, and {@link
  * KeyspaceBackup} for a keyspace.
  */
 public final class Backup {
@@ -27,7 +27,7 @@ public final class Backup {
      *
      * @param random must be safe for several threads
      */
-    public record Member(
+    public record MemberParts(
             BackupLeadership leadership,
             Supplier<Backend> backend,
             Clock clock,
@@ -38,11 +38,11 @@ public final class Backup {
     /**
      * What the backups of a member's keyspaces share.
      *
-     * @param main the backup of the main store, for reading
-     * @param copies has one permit for each full copy that may be in progress. They are limited
-     *     because each holds a part of the database in memory
+     * @param mainArchive the backup of the main store, for reading
+     * @param copyPermits has one permit for each full copy that may be in progress. The number of
+     *     copies is limited because each holds a part of the database in memory
      */
-    record Shared(Archive main, Semaphore copies) {}
+    record Shared(Archive mainArchive, Semaphore copyPermits) {}
 
     private final BackupContext context;
     private final BackupProgress progress;
@@ -51,13 +51,16 @@ public final class Backup {
     private final Uploader uploader;
     private final BackupMaintenance maintenance;
     private final Archive maintenanceArchive;
-    private volatile Runnable onHurry = () -> {};
+    private volatile Runnable wakeThreads = () -> {};
 
     /**
      * @param archives makes a new archive on each call, because each writing thread needs its own
      */
     public Backup(
-            Journal journal, Supplier<Archive> archives, BackupSchedule schedule, Member member) {
+            Journal journal,
+            Supplier<Archive> archives,
+            BackupSchedule schedule,
+            MemberParts member) {
         this(journal, archives, schedule, member, /* shared= */ null);
     }
 
@@ -65,7 +68,7 @@ public final class Backup {
             Journal journal,
             Supplier<Archive> archives,
             BackupSchedule schedule,
-            Member member,
+            MemberParts member,
             @Nullable Shared shared) {
         progress = new BackupProgress(member.leadership(), member.clock(), schedule.pace());
         context =
@@ -90,19 +93,21 @@ public final class Backup {
         return context;
     }
 
-    /** Sets the action with which {@link #hurry} wakes the threads that run the steps. */
-    void onHurry(Runnable waker) {
-        onHurry = waker;
+    /**
+     * Sets the action with which {@link #requestBackupNow} wakes the threads that run the steps.
+     */
+    void setThreadWaker(Runnable waker) {
+        wakeThreads = waker;
     }
 
     /** Frees the buffers of the uploads, and returns the time until their next step. */
-    long pauseUploads() {
+    long endUploadStep() {
         archive.dropBuffer();
         return uploader.pauseNanos();
     }
 
     /** Frees the buffers of the maintenance, and returns the time until its next step. */
-    long pauseMaintenance() {
+    long endMaintenanceStep() {
         maintenanceArchive.dropBuffer();
         return maintenance.pauseNanos();
     }
@@ -118,17 +123,17 @@ public final class Backup {
      * Allows uploads. Call this once the member has applied the entry with which it announces its
      * name and URLs after a start. Any thread.
      */
-    public void announced() {
-        uploader.announced();
+    public void onMemberAnnounced() {
+        uploader.allowUploads();
     }
 
     /**
      * Lists the target, and logs a warning if this member could not use it. So a follower reveals a
      * wrong setting before it becomes the leader. This also loads the classes that a leader needs.
      */
-    public void probe() {
+    public void warnIfTargetUnusable() {
         try {
-            segmentChooser.requireKey(archive.segments());
+            segmentChooser.requireKeyIfEncrypted(archive.segments());
         } catch (IOException | RuntimeException | LinkageError e) {
             context.log().warn("cannot use the target of the backup", "error", Failures.text(e));
         }
@@ -143,7 +148,7 @@ public final class Backup {
      * Does a step of the maintenance, if one is due: it copies, checks, merges or deletes objects.
      * Returns whether it did.
      */
-    public boolean keepUp() {
+    public boolean maintain() {
         return maintenance.doWork();
     }
 
@@ -154,14 +159,14 @@ public final class Backup {
      */
     public CompletableFuture<Void> beginStop() {
         uploader.flush();
-        return progress.session != null && context.member().leads()
-                ? context.member().catchUp()
+        return progress.session != null && context.leadership().leads()
+                ? context.leadership().catchUp()
                 : CompletableFuture.completedFuture(null);
     }
 
     /** Uploads what is left. Only for the thread of the uploads. */
     public void stop() {
-        uploader.finish();
+        uploader.flushAndEndSession();
     }
 
     /**
@@ -172,40 +177,40 @@ public final class Backup {
      * @return the index that the {@link #status} will reach
      * @throws IOException if the cluster commits nothing
      */
-    public long hurry(boolean withCopy) throws IOException {
+    public long requestBackupNow(boolean withCopy) throws IOException {
         // A follower may have acknowledged a write that this member has not applied yet.
-        BackupLeadership.require(context.member().catchUp());
+        BackupLeadership.await(context.leadership().catchUp());
         Journal.Place end = context.journal().awaitEnd();
         if (end == null) {
             throw new IOException("this member has just received a snapshot; try again");
         }
         long index = end.moment().index();
         if (withCopy) {
-            progress.wantedCopy.accumulateAndGet(index, Math::max);
+            progress.wantedCopyIndex.accumulateAndGet(index, Math::max);
         }
-        progress.wantedCheck.accumulateAndGet(index, Math::max);
-        progress.wantedUpload.accumulateAndGet(index, Math::max);
-        onHurry.run();
+        progress.wantedCheckIndex.accumulateAndGet(index, Math::max);
+        progress.wantedUploadIndex.accumulateAndGet(index, Math::max);
+        wakeThreads.run();
         return index;
     }
 
     /** Returns the state for {@code plinth ctl backup status}. Any thread. */
     public BackupStatus status() {
         WriterSession session = progress.session;
-        WriterSession.Proof lastCheck = progress.proof();
-        Moment restorable = progress.restorable();
+        WriterSession.CheckResult lastCheck = progress.lastCheck();
+        Moment restorable = progress.newestRestorable();
         Copy copy = lastCheck == null ? null : lastCheck.copy();
-        Moment checked = lastCheck == null ? null : lastCheck.reached();
+        Moment checked = lastCheck == null ? null : lastCheck.restorableUpTo();
         return new BackupStatus(
-                context.member().leads(),
+                context.leadership().leads(),
                 session == null ? "" : session.label.history(),
                 archive.keyId(),
                 restorable == null ? 0 : restorable.revision(),
                 restorable == null ? "" : restorable.time(),
                 progress.lagSeconds(),
-                lastCheck == null ? -1 : progress.secondsSince(lastCheck.nanos()),
+                lastCheck == null ? -1 : progress.secondsSince(lastCheck.startedNanos()),
                 checked == null ? 0 : checked.index(),
-                copy == null ? "" : copy.ready().time(),
+                copy == null ? "" : copy.end().time(),
                 copy == null ? 0 : copy.start().index(),
                 progress.copiedParts,
                 progress.problems.entrySet().stream()

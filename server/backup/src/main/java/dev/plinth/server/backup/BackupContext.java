@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param shared what the backups of all keyspaces share; null for the main store
  */
 record BackupContext(
-        BackupLeadership member,
+        BackupLeadership leadership,
         Journal journal,
         BackupSchedule schedule,
         Clock clock,

@@ -27,7 +27,10 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** Connects a member with its backup, if the flags ask for one. */
+/**
+ * Sets up and starts the backups of a member's main store and keyspaces, if the flags ask for them.
+ * It adds the calls of {@code plinth ctl backup} even if there is no backup.
+ */
 final class BackupExtension implements MemberExtension {
 
     /**
@@ -36,8 +39,8 @@ final class BackupExtension implements MemberExtension {
      */
     private static final long RESERVE_BYTES = 512L << 20;
 
-    private record Opened(
-            Target target, Function<Target, Archive> archives, BackupSchedule.Pace pace) {}
+    private record OpenedTarget(
+            Target target, Function<Target, Archive> archiveFactory, BackupSchedule.Pace pace) {}
 
     private final BackupConfig settings;
     private final Map<String, String> environment;
@@ -45,8 +48,8 @@ final class BackupExtension implements MemberExtension {
     /** The backup of the current member. A process may run several members, one after the other. */
     private volatile @Nullable Backup backup;
 
-    // What the backups of the current member's keyspaces share. The first keyspace creates it with
-    // the factory, which is null if there is no backup. Guarded by this.
+    // The backups of the current member's keyspaces use one SharedBackups. The first keyspace
+    // creates it with the factory. The factory is null if there is no backup. Guarded by this.
     private @Nullable Supplier<SharedBackups> sharedFactory;
     private @Nullable SharedBackups shared;
 
@@ -64,31 +67,31 @@ final class BackupExtension implements MemberExtension {
         if (!settings.isOn()) {
             return;
         }
-        MemberContext around = member.around();
+        MemberContext context = member.context();
         RunningParts parts = member.parts();
-        Opened opened = open(around, parts);
+        OpenedTarget opened = openTarget(context, parts);
         Arena arena = Arena.ofShared();
         parts.onClose("backup's journal", arena);
         Journal journal =
                 new Journal(
                         member.backend(),
                         member.store(),
-                        around.clock(),
+                        context.clock(),
                         arena.allocate(settings.bufferBytes()));
         backup =
                 new Backup(
                         journal,
-                        () -> opened.archives().apply(opened.target()),
+                        () -> opened.archiveFactory().apply(opened.target()),
                         BackupSchedule.of(settings, opened.pace()),
                         startRecording(member, journal, new SecureRandom()));
         resetSharedBackups(() ->
                 new SharedBackups(
                         settings,
                         opened.target(),
-                        opened.archives(),
+                        opened.archiveFactory(),
                         opened.pace(),
-                        around.clock(),
-                        around.metrics()));
+                        context.clock(),
+                        context.metrics()));
         parts.onClose("backups of keyspaces", () -> resetSharedBackups(null));
     }
 
@@ -96,9 +99,9 @@ final class BackupExtension implements MemberExtension {
      * Fills a journal from its file, and lets it record a store's entries from now on. Returns what
      * a {@link Backup} needs from that store's member.
      */
-    static Backup.Member startRecording(
+    static Backup.MemberParts startRecording(
             OpenedMember member, Journal journal, RandomGenerator random) {
-        MemberContext around = member.around();
+        MemberContext context = member.context();
         member.parts()
                 .onClose(
                         "backup's journal file",
@@ -106,18 +109,18 @@ final class BackupExtension implements MemberExtension {
                                 journal,
                                 member.backend().get(),
                                 member.store().currentRevision(),
-                                around.disk(),
-                                around.dir().member(),
-                                around.log()));
+                                context.disk(),
+                                context.dir().member(),
+                                context.log()));
         Consensus consensus = member.consensus();
-        consensus.applyWith(journal.around(member.applier()));
-        return new Backup.Member(
+        consensus.applyWith(journal.recordingApplier(member.applier()));
+        return new Backup.MemberParts(
                 new MemberLeadership(consensus.member(), member.store(), member.alarms()),
                 member.backend(),
-                around.clock(),
+                context.clock(),
                 random,
-                around.metrics(),
-                around.log());
+                context.metrics(),
+                context.log());
     }
 
     private synchronized void resetSharedBackups(@Nullable Supplier<SharedBackups> next) {
@@ -158,7 +161,7 @@ final class BackupExtension implements MemberExtension {
     public void start(RunningMember member) {
         Backup current = backup;
         if (current != null) {
-            BackupThreads threads = new BackupThreads(current, member.opened().around().log());
+            BackupThreads threads = new BackupThreads(current, member.opened().context().log());
             threads.start();
             member.opened().parts().onClose("backup", threads);
         }
@@ -168,35 +171,35 @@ final class BackupExtension implements MemberExtension {
     public void announced() {
         Backup current = backup;
         if (current != null) {
-            current.announced();
+            current.onMemberAnnounced();
         }
     }
 
-    private Opened open(MemberContext around, RunningParts parts) throws StartException {
-        // The flag that an error message blames.
-        String flag = "--backup-url";
+    private OpenedTarget openTarget(MemberContext context, RunningParts parts)
+            throws StartException {
+        String flagToBlame = "--backup-url";
         try {
             Libraries libraries = Libraries.load();
             // A negative quota means that there is none. The upper limit keeps the sum below from
             // overflowing.
-            long quotaBytes = Math.clamp(around.config().storage().quotaBytes(), 0, 1L << 50);
+            long quotaBytes = Math.clamp(context.config().storage().quotaBytes(), 0, 1L << 50);
             FileTarget.Reserve reserve =
                     new FileTarget.Reserve(
-                            List.of(around.dir().root(), around.dir().wal()),
+                            List.of(context.dir().root(), context.dir().wal()),
                             quotaBytes + RESERVE_BYTES);
             Target target = BackupUrl.open(settings.url(), environment, libraries, reserve);
             parts.onClose("backup's target", target);
-            flag = "--backup-key-file";
+            flagToBlame = "--backup-key-file";
             Path keyFile = settings.keyFile();
             KeyFile keys = keyFile == null ? null : KeyFile.read(keyFile, libraries);
-            return new Opened(
+            return new OpenedTarget(
                     target,
                     folder -> new Archive(folder, libraries, keys),
                     target instanceof FileTarget
                             ? BackupSchedule.Pace.DIRECTORY
                             : BackupSchedule.Pace.BUCKET);
         } catch (IOException e) {
-            throw new StartException(flag + ": " + Failures.text(e), e);
+            throw new StartException(flagToBlame + ": " + Failures.text(e), e);
         }
     }
 }

@@ -18,13 +18,13 @@ public interface BackupLeadership {
     long term();
 
     /** The cluster's ID, in hexadecimal. */
-    String cluster();
+    String clusterId();
 
     /** Whether the store has the alarm CORRUPT, for any member. */
     boolean hasCorruptAlarm();
 
     /** Whether the alarm CORRUPT says that this member may have wrong keys. */
-    boolean isSuspect();
+    boolean mayHaveCorruptData();
 
     /**
      * Sends an entry that changes nothing through the log. The result completes when this member
@@ -37,7 +37,7 @@ public interface BackupLeadership {
     CompletableFuture<Void> finishCompactions();
 
     /** Waits for a future from this interface, and throws its failure as an {@code IOException}. */
-    static void require(CompletableFuture<Void> result) throws IOException {
+    static void await(CompletableFuture<Void> result) throws IOException {
         try {
             result.join();
         } catch (CompletionException e) {

@@ -8,12 +8,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Does the leader's work on the backup other than uploading changes. It checks the target, makes
- * full copies, merges deltas and deletes expired objects. One thread uses it.
+ * Does the leader's work on the backup other than uploading changes. It checks the <em>target</em>
+ * (the directory or bucket with the backup), makes full copies, merges <em>deltas</em> (the objects
+ * with changes) and deletes expired objects. One thread uses it.
  */
 final class BackupMaintenance {
     /** The key under which a failing check is listed in {@link BackupProgress#problems}. */
-    static final String CHECK = "check the target";
+    static final String CHECK_PROBLEM_KEY = "check the target";
 
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -22,40 +23,43 @@ final class BackupMaintenance {
      * The objects that do the work for one {@link WriterSession}, which is the time in which this
      * member writes to one folder of the target.
      */
-    private final class Duties {
+    private final class SessionWorkers {
         private final WriterSession session;
         private final BackupVerifier verifier;
         private final Copier copier;
         private final DeltaMerger merger;
         private final Retention retention;
 
-        Duties(WriterSession session) {
+        SessionWorkers(WriterSession session) {
             DeltaWriter writer = new DeltaWriter(archive, context);
             this.session = session;
             this.verifier = new BackupVerifier(session, archive, writer, context);
-            this.copier = new Copier(session, backend, archive, context, this::copied);
+            this.copier = new Copier(session, backend, archive, context, this::onCopyFinished);
             this.merger = new DeltaMerger(session, archive, writer, context);
             this.retention = new Retention(session, archive, context);
         }
 
-        private void copied() {
+        private void onCopyFinished() {
             verifier.checkSoon();
             retention.runSoon();
         }
 
         /**
-         * Does one step of each kind of work. Each goes on while another fails, because a deletion
-         * may make room for a copy.
+         * Does one step of each kind of work. A failure of one kind does not stop the others: if a
+         * copy fails for lack of space, a deletion may make room for it.
          */
         boolean doWork(boolean mayExpire) {
-            boolean hasWorked = copying.attempt(copier::doWork);
-            hasWorked |= checking.attempt(verifier::doWork);
-            hasWorked |= merging.attempt(merger::merge);
-            hasWorked |= deletingMerged.attempt(merger::deleteReplaced);
+            boolean hasWorked = copyBackoff.attempt(copier::doWork);
+            hasWorked |= checkBackoff.attempt(verifier::doWork);
+            hasWorked |= mergeBackoff.attempt(merger::merge);
+            hasWorked |= deleteMergedBackoff.attempt(merger::deleteReplaced);
             // Delete nothing before the copier has looked for an unfinished copy to resume, because
-            // the parts of that copy may seem abandoned.
-            if (mayExpire && !copier.isWaiting() && (!hasWorked || copier.running() != null)) {
-                hasWorked |= expiring.attempt(() -> retention.doWork(copier.running()));
+            // the parts of that copy may seem abandoned. Expiry also gives way to the other work,
+            // except while a copy is in progress.
+            if (mayExpire
+                    && !copier.isWaitingForPermit()
+                    && (!hasWorked || copier.copyInProgress() != null)) {
+                hasWorked |= expiryBackoff.attempt(() -> retention.doWork(copier.copyInProgress()));
             }
             return hasWorked;
         }
@@ -64,15 +68,15 @@ final class BackupMaintenance {
     private final Supplier<Backend> backend;
     private final Archive archive;
     private final BackupContext context;
-    private final RetryBackoff checking;
-    private final RetryBackoff copying;
-    private final RetryBackoff merging;
-    private final RetryBackoff deletingMerged;
-    private final RetryBackoff expiring;
-    private @Nullable Duties duties;
+    private final RetryBackoff checkBackoff;
+    private final RetryBackoff copyBackoff;
+    private final RetryBackoff mergeBackoff;
+    private final RetryBackoff deleteMergedBackoff;
+    private final RetryBackoff expiryBackoff;
+    private @Nullable SessionWorkers workers;
 
     /** The wall clock minus the monotonic clock at the last step. A change shows a jump. */
-    private long offsetMillis;
+    private long lastClockOffsetMillis;
 
     private long lastJumpNanos;
     private boolean hasJumped;
@@ -81,80 +85,90 @@ final class BackupMaintenance {
         this.backend = backend;
         this.archive = archive;
         this.context = context;
-        long pause = Math.min(PAUSE_NANOS_MAX, context.pace().checkNanos());
-        this.checking = new RetryBackoff(CHECK, pause, context);
-        this.copying = new RetryBackoff("make a full copy", pause, context);
-        this.merging = new RetryBackoff("merge changes", pause, context);
+        long pause = Math.min(PAUSE_NANOS_MAX, context.pace().checkIntervalNanos());
+        this.checkBackoff = new RetryBackoff(CHECK_PROBLEM_KEY, pause, context);
+        this.copyBackoff = new RetryBackoff("make a full copy", pause, context);
+        this.mergeBackoff = new RetryBackoff("merge changes", pause, context);
         // A bucket with a retention policy may refuse for days, and each request costs money.
         long longPause = Retention.periodNanos(context.pace());
-        this.deletingMerged = new RetryBackoff("delete merged changes", longPause, context);
-        this.expiring = new RetryBackoff("delete expired objects", longPause, context);
-        this.offsetMillis = offsetMillis();
+        this.deleteMergedBackoff = new RetryBackoff("delete merged changes", longPause, context);
+        this.expiryBackoff = new RetryBackoff("delete expired objects", longPause, context);
+        this.lastClockOffsetMillis = clockOffsetMillis();
     }
 
     /** Does one step of each kind of work that is due. Returns whether there was any. */
     boolean doWork() {
         boolean isClockTrusted = checkClock();
         WriterSession current = context.progress().session;
-        if (duties != null && !duties.session.equals(current)) {
+        if (workers != null && !workers.session.equals(current)) {
             stop();
-            duties = null;
-            List.of(checking, copying, merging, deletingMerged, expiring)
-                    .forEach(RetryBackoff::forget);
+            workers = null;
+            List.of(checkBackoff, copyBackoff, mergeBackoff, deleteMergedBackoff, expiryBackoff)
+                    .forEach(RetryBackoff::reset);
         }
-        if (duties == null && current != null) {
-            duties = new Duties(current);
+        if (workers == null && current != null) {
+            workers = new SessionWorkers(current);
         }
-        // If the alarm CORRUPT suspects this member, its keys may have been wrong before the alarm,
-        // and so may the newest copies. The older copies must then stay.
-        boolean mayExpire = isClockTrusted && !context.member().isSuspect();
-        boolean hasWorked = duties != null && !duties.session.isLost && duties.doWork(mayExpire);
-        context.progress().copiedParts = duties == null ? -1 : duties.copier.parts();
+        // If this member's data may be corrupt, the newest copies may be corrupt too, even those
+        // from before the alarm. So keep the older copies.
+        boolean mayExpire = isClockTrusted && !context.leadership().mayHaveCorruptData();
+        boolean hasWorked =
+                workers != null && !workers.session.isSegmentLost && workers.doWork(mayExpire);
+        context.progress().copiedParts = workers == null ? -1 : workers.copier.storedPartCount();
         return hasWorked;
     }
 
     /** The time until the next step, unless an upload wakes the maintenance earlier. */
     long pauseNanos() {
-        if (duties == null) {
+        if (workers == null) {
             return BackupProgress.NEVER;
         }
-        if (duties.copier.running() != null || duties.copier.isWaiting()) {
+        if (workers.copier.copyInProgress() != null || workers.copier.isWaitingForPermit()) {
             return POLL_NANOS;
         }
-        long nanos = duties.verifier.pauseNanos();
-        if (duties.merger.hasDeletionsAhead()) {
-            nanos = Math.min(nanos, context.pace().checkNanos());
+        long nanos = workers.verifier.nanosUntilNextCheck();
+        if (workers.merger.hasPendingDeletions()) {
+            nanos = Math.min(nanos, context.pace().checkIntervalNanos());
         }
-        for (RetryBackoff each : List.of(checking, copying, merging, deletingMerged, expiring)) {
+        for (RetryBackoff each :
+                List.of(
+                        checkBackoff,
+                        copyBackoff,
+                        mergeBackoff,
+                        deleteMergedBackoff,
+                        expiryBackoff)) {
             nanos = Math.min(nanos, each.nanosLeft());
         }
         return Math.max(POLL_NANOS, nanos);
     }
 
-    /** Releases the permit of a copy in progress, so that another keyspace can make a copy. */
+    /**
+     * Releases the permit of a copy in progress. Permits limit how many keyspaces make a copy at a
+     * time.
+     */
     void stop() {
-        if (duties != null) {
-            duties.copier.releasePermit();
+        if (workers != null) {
+            workers.copier.releasePermit();
         }
     }
 
     /**
-     * Notes whether the wall clock has jumped ahead by more than a heartbeat interval, and returns
-     * false for a while after that. Such a clock would make everything look expired, so it gets
-     * time to be corrected.
+     * Returns whether the wall clock can be trusted. It is distrusted for a while after it has
+     * jumped ahead by more than the backup's heartbeat interval. Such a clock would make everything
+     * look expired, so it gets time to be corrected.
      */
     private boolean checkClock() {
-        long offset = offsetMillis();
-        if (offset - offsetMillis > context.pace().beatsMillis(1)) {
+        long offset = clockOffsetMillis();
+        if (offset - lastClockOffsetMillis > context.pace().heartbeatsToMillis(1)) {
             hasJumped = true;
             lastJumpNanos = context.clock().monotonicNanos();
         }
-        offsetMillis = offset;
+        lastClockOffsetMillis = offset;
         return !hasJumped
                 || context.hasPassed(Retention.periodNanos(context.pace()), lastJumpNanos);
     }
 
-    private long offsetMillis() {
+    private long clockOffsetMillis() {
         return context.clock().wallMillis()
                 - TimeUnit.NANOSECONDS.toMillis(context.clock().monotonicNanos());
     }

@@ -7,18 +7,21 @@ import dev.plinth.server.observability.Metrics;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The metrics of a backup. Any thread. */
+/**
+ * The metrics of a backup. The <em>target</em> is its directory or bucket. A <em>history</em> is a
+ * series of full copies and changes without a gap. Any thread.
+ */
 final class BackupMetrics {
     final Counter failures;
     final Counter losses;
     final Counter writtenBytes;
     final Counter histories;
 
-    BackupMetrics(Metrics metrics, BackupLeadership member, BackupProgress progress) {
+    BackupMetrics(Metrics metrics, BackupLeadership leadership, BackupProgress progress) {
         metrics.gauge(
                 "plinth_backup_in_charge",
                 "1 if this member makes the backup, otherwise 0.",
-                () -> member.leads() ? 1 : 0);
+                () -> leadership.leads() ? 1 : 0);
         metrics.gauge(
                 "plinth_backup_lag_seconds",
                 "Age of the oldest change that cannot be restored yet; 0 if there is none, or if"
@@ -28,11 +31,11 @@ final class BackupMetrics {
                 "plinth_backup_revision",
                 "The newest revision that can be restored with this member's key, as checked"
                         + " against the target; 0 if there is none, or if this member is not in charge.",
-                () -> revision(progress.restorable()));
+                () -> revision(progress.newestRestorable()));
         metrics.gauge(
                 "plinth_backup_last_copy_timestamp_seconds",
                 "Time of the newest full copy that this member knows; 0 if there is none.",
-                () -> copySeconds(progress.proof()));
+                () -> copyTimestampSeconds(progress.lastCheck()));
         failures =
                 metrics.counter("plinth_backup_failures_total", "Steps of the backup that failed.");
         losses =
@@ -51,8 +54,8 @@ final class BackupMetrics {
         return moment == null ? 0 : moment.revision();
     }
 
-    private static long copySeconds(WriterSession.@Nullable Proof proof) {
-        Copy copy = proof == null ? null : proof.copy();
-        return copy == null ? 0 : TimeUnit.MILLISECONDS.toSeconds(copy.ready().millis());
+    private static long copyTimestampSeconds(WriterSession.@Nullable CheckResult check) {
+        Copy copy = check == null ? null : check.copy();
+        return copy == null ? 0 : TimeUnit.MILLISECONDS.toSeconds(copy.end().millis());
     }
 }

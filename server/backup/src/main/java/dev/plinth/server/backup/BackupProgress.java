@@ -10,28 +10,29 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state that the threads of a backup share: how far the uploads and checks have come, and how
- * far they are asked to go. The methods compute their results on each call, so the reported lag
- * also grows while a call to the target hangs. Any thread.
+ * far they are asked to go. A <em>check</em> finds out what can be restored from the target, which
+ * is the backup's directory or bucket. The methods compute their results on each call, so the
+ * reported lag also grows while a call to the target hangs. Any thread.
  */
 final class BackupProgress {
     /** Stands for a time that is not set, or for a pause without an end. */
     static final long NEVER = Long.MAX_VALUE;
 
     /** After a successful check, new uploads count as restorable for this many check intervals. */
-    private static final int CHECKS_VALID = 6;
+    private static final int CHECK_VALID_INTERVALS = 6;
 
     private static final double NANOS_PER_SECOND = 1e9;
 
-    /** The lag that counts as trouble while nothing is known to be restorable. */
+    /** The highest tolerated lag while no check has found anything restorable. */
     private static final double FIRST_CHECK_SECONDS = 5;
 
     private static final double LAG_SECONDS_MAX = 60;
 
     /** The index up to which changes should be uploaded without waiting for the interval. */
-    final AtomicLong wantedUpload = new AtomicLong();
+    final AtomicLong wantedUploadIndex = new AtomicLong();
 
     /** The index up to which the target should be checked without waiting for the interval. */
-    final AtomicLong wantedCheck = new AtomicLong();
+    final AtomicLong wantedCheckIndex = new AtomicLong();
 
     /**
      * Whether the target should be checked now, although nothing has been uploaded since the last
@@ -40,7 +41,7 @@ final class BackupProgress {
     final AtomicBoolean isRecheckWanted = new AtomicBoolean();
 
     /** A new full copy is wanted unless the newest one began at this index or later. */
-    final AtomicLong wantedCopy = new AtomicLong();
+    final AtomicLong wantedCopyIndex = new AtomicLong();
 
     /** The last error of each kind of work that keeps failing. */
     final Map<String, String> problems = new ConcurrentSkipListMap<>();
@@ -48,65 +49,77 @@ final class BackupProgress {
     /** The session in which this member writes to the target; null while it does not. */
     volatile @Nullable WriterSession session;
 
-    /** Since when the oldest change waits for its upload. */
+    /** When the oldest change that is not uploaded yet began to wait. */
     volatile long waitingSinceNanos = NEVER;
 
-    /** Since when this member has led without being sure that all uploads can be restored. */
-    volatile long brokenSinceNanos = NEVER;
+    /** Since when this leader has been unsure whether all uploads can be restored. */
+    volatile long unverifiedSinceNanos = NEVER;
 
     /** How many parts the copy in progress has stored; -1 if there is none. */
     volatile int copiedParts = -1;
 
-    private final BackupLeadership member;
+    private final BackupLeadership leadership;
     private final Clock clock;
-    private final long validNanos;
-    private final long quiescentNanos;
+    private final long checkValidNanos;
+    private final long idleCheckIntervalNanos;
 
-    BackupProgress(BackupLeadership member, Clock clock, BackupSchedule.Pace pace) {
-        this.member = member;
+    BackupProgress(BackupLeadership leadership, Clock clock, BackupSchedule.Pace pace) {
+        this.leadership = leadership;
         this.clock = clock;
-        this.quiescentNanos = pace.quiescentNanos();
-        this.validNanos = CHECKS_VALID * Math.max(pace.checkNanos(), pace.heartbeatNanos() / 2);
+        this.idleCheckIntervalNanos = pace.idleCheckIntervalNanos();
+        this.checkValidNanos =
+                CHECK_VALID_INTERVALS
+                        * Math.max(pace.checkIntervalNanos(), pace.heartbeatNanos() / 2);
     }
 
     /** What the last check has found; null if there was none, or its session is over. */
-    WriterSession.@Nullable Proof proof() {
-        return proof(session);
+    WriterSession.@Nullable CheckResult lastCheck() {
+        return lastCheck(session);
     }
 
-    private WriterSession.@Nullable Proof proof(@Nullable WriterSession current) {
-        return current == null || current.isLost || !current.isLedBy(member) ? null : current.proof;
+    private WriterSession.@Nullable CheckResult lastCheck(@Nullable WriterSession current) {
+        return current == null || current.isSegmentLost || !current.isStillLeader(leadership)
+                ? null
+                : current.lastCheck;
     }
 
     /** Whether everything that has been uploaded can be restored, according to a recent check. */
-    boolean isWhole() {
+    boolean areUploadsRestorable() {
         WriterSession current = session;
-        WriterSession.Proof proof = proof(current);
-        return current != null && proof != null && extendsToUploads(current, proof);
+        WriterSession.CheckResult check = lastCheck(current);
+        return current != null && check != null && isStillValid(current, check);
     }
 
     /**
      * Whether a check has found no gap, and is so recent that the uploads since then count as
-     * restorable too. An idle keyspace's check lasts longer.
+     * restorable too. An idle keyspace's check stays valid for longer.
      */
-    private boolean extendsToUploads(WriterSession current, WriterSession.Proof proof) {
-        long nanos = validNanos + (proof.reaches(current.uploaded.moment()) ? quiescentNanos : 0);
-        return proof.isWhole() && clock.monotonicNanos() - proof.nanos() < nanos;
+    private boolean isStillValid(WriterSession current, WriterSession.CheckResult check) {
+        // The store counts as idle if the check has reached the last upload.
+        long validNanos =
+                checkValidNanos
+                        + (check.isRestorableUpTo(current.uploadedUpTo.moment())
+                                ? idleCheckIntervalNanos
+                                : 0);
+        return check.coversAllUploads()
+                && clock.monotonicNanos() - check.startedNanos() < validNanos;
     }
 
     /** The newest moment that can be restored with this member's key; null if it knows none. */
-    @Nullable Moment restorable() {
+    @Nullable Moment newestRestorable() {
         WriterSession current = session;
-        WriterSession.Proof proof = proof(current);
-        if (current == null || proof == null) {
+        WriterSession.CheckResult check = lastCheck(current);
+        if (current == null || check == null) {
             return null;
         }
-        return extendsToUploads(current, proof) ? current.uploaded.moment() : proof.reached();
+        return isStillValid(current, check)
+                ? current.uploadedUpTo.moment()
+                : check.restorableUpTo();
     }
 
     double lagSeconds() {
-        long since = Math.min(waitingSinceNanos, brokenSinceNanos);
-        return since == NEVER || !member.leads() ? 0 : secondsSince(since);
+        long since = Math.min(waitingSinceNanos, unverifiedSinceNanos);
+        return since == NEVER || !leadership.leads() ? 0 : secondsSince(since);
     }
 
     /**
@@ -115,7 +128,8 @@ final class BackupProgress {
      */
     boolean isInTrouble() {
         return !problems.isEmpty()
-                || lagSeconds() > (restorable() == null ? FIRST_CHECK_SECONDS : LAG_SECONDS_MAX);
+                || lagSeconds()
+                        > (newestRestorable() == null ? FIRST_CHECK_SECONDS : LAG_SECONDS_MAX);
     }
 
     double secondsSince(long nanos) {

@@ -8,7 +8,10 @@ import dev.plinth.walio.io.Clock;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Gives each member the calls of {@code ctl backup}, and a backup if the flags ask for one. */
+/**
+ * Creates each member's backup extension. It serves the calls of {@code ctl backup}, and makes
+ * backups if the flags ask for them.
+ */
 public final class BackupProvider implements ExtensionProvider {
     @Override
     public String module() {

@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
  * A member's response to {@code plinth ctl backup status} and {@code plinth ctl backup now}.
  *
  * @param status null if the member runs without {@code --backup-url}
- * @param awaitedIndex after a request to back up now, the log index up to which the status must
- *     show the backup before the request is fulfilled; otherwise 0
+ * @param awaitedIndex for a request to back up now: the request is fulfilled once the status
+ *     reaches this log index. Otherwise 0
  */
 public record BackupReport(@Nullable BackupStatus status, long awaitedIndex) {
     /**

@@ -4,7 +4,7 @@ import dev.plinth.server.config.BackupConfig;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The settings of a backup.
+ * The settings of a backup: its intervals, its retention and the size of its objects.
  *
  * @param intervalNanos how long a change waits for others before it is uploaded
  * @param copyIntervalMillis time between two full copies
@@ -37,7 +37,7 @@ public record BackupSchedule(
                 TimeUnit.NANOSECONDS.toMillis(config.copyIntervalNanos()),
                 TimeUnit.NANOSECONDS.toMillis(config.retentionNanos()),
                 config.retentionCount(),
-                pace.quiesces() ? KEYSPACE_OBJECT_BYTES : OBJECT_BYTES,
+                pace.isForKeyspace() ? KEYSPACE_OBJECT_BYTES : OBJECT_BYTES,
                 pace);
     }
 
@@ -45,19 +45,19 @@ public record BackupSchedule(
      * The intervals of the leader's work that no flag sets. They depend on the kind of target.
      *
      * @param heartbeatNanos the longest time without an upload. Other waits are multiples of it
-     * @param checkNanos the time between two checks of the target
+     * @param checkIntervalNanos the time between two checks of the target
      * @param checksEachUpload whether the leader checks after each upload that the target still has
-     *     its folder's label. That detects an unmounted volume
-     * @param mergedDeltas how many small objects with changes are merged into one
-     * @param quiescentNanos the time between two checks while nothing changes; 0 for the main
-     *     store, which keeps sending heartbeats and checking while it is idle
+     *     the label, the object that describes the current folder. That detects an unmounted volume
+     * @param deltasPerMerge how many small objects with changes are merged into one
+     * @param idleCheckIntervalNanos the time between two checks while nothing changes; 0 for the
+     *     main store, which keeps sending heartbeats and checking while it is idle
      */
     public record Pace(
             long heartbeatNanos,
-            long checkNanos,
+            long checkIntervalNanos,
             boolean checksEachUpload,
-            int mergedDeltas,
-            long quiescentNanos) {
+            int deltasPerMerge,
+            long idleCheckIntervalNanos) {
         private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
 
         /**
@@ -65,21 +65,28 @@ public record BackupSchedule(
          * volume takes uploads without an error.
          */
         public static final Pace DIRECTORY =
-                new Pace(MINUTE, MINUTE / 6, /* checksEachUpload= */ true, /* mergedDeltas= */ 300);
+                new Pace(
+                        MINUTE,
+                        MINUTE / 6,
+                        /* checksEachUpload= */ true,
+                        /* deltasPerMerge= */ 300);
 
         /** The pace for an S3 bucket, where each request costs money. */
         public static final Pace BUCKET =
-                new Pace(MINUTE, MINUTE, /* checksEachUpload= */ false, /* mergedDeltas= */ 300);
+                new Pace(MINUTE, MINUTE, /* checksEachUpload= */ false, /* deltasPerMerge= */ 300);
 
         /** Creates a pace for the main store. */
         public Pace(
-                long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedDeltas) {
+                long heartbeatNanos,
+                long checkIntervalNanos,
+                boolean checksEachUpload,
+                int deltasPerMerge) {
             this(
                     heartbeatNanos,
-                    checkNanos,
+                    checkIntervalNanos,
                     checksEachUpload,
-                    mergedDeltas,
-                    /* quiescentNanos= */ 0);
+                    deltasPerMerge,
+                    /* idleCheckIntervalNanos= */ 0);
         }
 
         /**
@@ -91,7 +98,7 @@ public record BackupSchedule(
                     heartbeatNanos,
                     heartbeatNanos,
                     checksEachUpload,
-                    mergedDeltas,
+                    deltasPerMerge,
                     360 * heartbeatNanos);
         }
 
@@ -99,12 +106,12 @@ public record BackupSchedule(
          * Whether this is a keyspace's pace, at which an idle backup sends no heartbeats and seldom
          * checks.
          */
-        boolean quiesces() {
-            return quiescentNanos > 0;
+        boolean isForKeyspace() {
+            return idleCheckIntervalNanos > 0;
         }
 
         /** The length of this many heartbeat intervals, in milliseconds. */
-        long beatsMillis(int count) {
+        long heartbeatsToMillis(int count) {
             return TimeUnit.NANOSECONDS.toMillis(count * heartbeatNanos);
         }
     }

@@ -33,19 +33,21 @@ final class BackupService {
         member.serve(
                 InsightCalls.BACKUP_NOW,
                 (request, call) ->
-                        context.threads().background().execute(() -> hurry(request, call)));
+                        context.threads().background().execute(() -> backUpNow(request, call)));
     }
 
     /**
      * Asks for a backup now if this member leads, and responds with the status. It blocks until an
      * entry has passed through the log.
      */
-    private void hurry(StringValue request, UnaryCall call) {
+    private void backUpNow(StringValue request, UnaryCall call) {
         try {
             boolean isFull = InsightCalls.decode(request, BackupReport.Request.class).full();
             respond(
                     call,
-                    backup != null && backup.status().isInCharge() ? backup.hurry(isFull) : 0);
+                    backup != null && backup.status().isInCharge()
+                            ? backup.requestBackupNow(isFull)
+                            : 0);
         } catch (JsonParseException _) {
             call.fail(
                     Status.INVALID_ARGUMENT.withDescription(
@@ -58,6 +60,10 @@ final class BackupService {
         }
     }
 
+    /**
+     * Responds with the status. {@code awaitedIndex} is the log index that the client should wait
+     * for the backup to reach; 0 for none.
+     */
     private void respond(UnaryCall call, long awaitedIndex) {
         InsightCalls.respond(
                 call, new BackupReport(backup == null ? null : backup.status(), awaitedIndex));

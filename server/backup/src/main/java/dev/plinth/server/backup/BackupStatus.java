@@ -6,14 +6,14 @@ import java.util.List;
  * The state of a member's backup, as {@code plinth ctl backup status} shows it.
  *
  * @param isInCharge whether the member leads, and so makes the backup. If not, it knows nothing
- *     about what the target has
- * @param history the name of the history, which is a series of copies and changes without a gap,
- *     that it writes; empty if there is none yet
- * @param key the ID of the key that it encrypts with; empty if it has none
+ *     about the content of the backup's directory or bucket (the <em>target</em>)
+ * @param history the name of the history that the member writes; empty if there is none yet. A
+ *     history is a series of full copies and changes without a gap
+ * @param key the ID of the member's encryption key; empty if it has none
  * @param revision the newest revision that can be restored with that key; 0 if there is none
  * @param time when the cluster had that state; empty if there is none
  * @param lagSeconds the age of the oldest change that cannot be restored
- * @param checkedSeconds how long ago it checked the target; -1 if it has not yet
+ * @param checkedSeconds how long ago the member checked the target; -1 if it has not yet
  * @param checkedIndex the log index up to which that check found all changes
  * @param copyTime when the newest usable full copy was finished; empty if there is none
  * @param copyIndex the log index at which that copy began

@@ -9,49 +9,49 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs the steps of one kind of backup work, such as a keyspace's uploads, on shared threads, one
  * at a time. Each step queues behind those of the other keyspaces. While there is nothing to do, it
- * has no task and at most one timer, which is called its alarm here. Any thread.
+ * has no task and at most one timer. Any thread.
  */
 final class BackupStepRunner {
     /** Runs a short task later. */
-    interface Alarms {
-        Future<?> after(long nanos, Runnable task);
+    interface Timers {
+        Future<?> schedule(long nanos, Runnable task);
     }
 
     private final Executor threads;
-    private final Alarms alarms;
+    private final Timers timers;
     private final LongSupplier step;
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
     // Guarded by this.
-    private @Nullable Future<?> alarm;
+    private @Nullable Future<?> timer;
     private boolean hasTask;
     private boolean isRunning;
-    private boolean isWoken;
+    private boolean isStepRequested;
     private boolean isClosed;
 
     /**
      * @param step does one step, and returns the nanoseconds until the next one, or {@link
      *     BackupProgress#NEVER}. It must not throw
      */
-    BackupStepRunner(Executor threads, Alarms alarms, LongSupplier step) {
+    BackupStepRunner(Executor threads, Timers timers, LongSupplier step) {
         this.threads = threads;
-        this.alarms = alarms;
+        this.timers = timers;
         this.step = step;
     }
 
     /** Runs a step as soon as possible. If one is running, another follows it. */
     synchronized void wake() {
-        isWoken = true;
+        isStepRequested = true;
         if (!hasTask && !isClosed) {
-            cancelAlarm();
+            cancelTimer();
             hasTask = true;
             threads.execute(this::run);
         }
     }
 
-    /** Runs a step soon, unless an alarm is set. In that case, the step waits for the alarm. */
+    /** Runs a step soon, unless a timer is set. In that case, the step waits for the timer. */
     synchronized void wakeUnlessScheduled() {
-        if (alarm == null) {
+        if (timer == null) {
             wake();
         }
     }
@@ -62,7 +62,7 @@ final class BackupStepRunner {
                 return;
             }
             isRunning = true;
-            isWoken = false;
+            isStepRequested = false;
         }
         long pauseNanos = BackupProgress.NEVER;
         try {
@@ -77,24 +77,24 @@ final class BackupStepRunner {
         hasTask = false;
         if (isClosed) {
             ended.complete(null);
-        } else if (isWoken || pauseNanos <= 0) {
+        } else if (isStepRequested || pauseNanos <= 0) {
             wake();
         } else if (pauseNanos != BackupProgress.NEVER) {
-            alarm = alarms.after(pauseNanos, this::wake);
+            timer = timers.schedule(pauseNanos, this::wake);
         }
     }
 
-    private void cancelAlarm() {
-        if (alarm != null) {
-            alarm.cancel(false);
-            alarm = null;
+    private void cancelTimer() {
+        if (timer != null) {
+            timer.cancel(false);
+            timer = null;
         }
     }
 
     /** Allows no further step. The result completes when no step is running any more. */
     synchronized CompletableFuture<Void> close() {
         isClosed = true;
-        cancelAlarm();
+        cancelTimer();
         if (!isRunning) {
             ended.complete(null);
         }

@@ -38,7 +38,10 @@ public final class BackupThreads implements AutoCloseable {
         return Thread.ofPlatform().name(name).daemon().unstarted(work);
     }
 
-    /** Starts the threads. They wait for {@link Backup#announced}. */
+    /**
+     * Starts the threads. They wait until this member has announced itself to the cluster ({@link
+     * Backup#onMemberAnnounced}).
+     */
     public void start() {
         uploadThread.start();
         maintenanceThread.start();
@@ -59,9 +62,9 @@ public final class BackupThreads implements AutoCloseable {
 
     private void runMaintenance() {
         // Warn early if this member could not use the target as a leader.
-        backup.probe();
+        backup.warnIfTargetUnusable();
         while (!isStopping) {
-            boolean hasWorked = backup.keepUp();
+            boolean hasWorked = backup.maintain();
             if (!hasWorked) {
                 LockSupport.parkNanos(POLL_NANOS);
             }

@@ -16,16 +16,19 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks regularly that the newest state can be restored with this member's key. It lists what a
- * restore would read: the newest copy and the changes since, however long the retention is. Each
- * time, it also reads one more part of that copy and one more delta, which is an object with
- * changes. It uploads lost changes again if the journal still has them, and otherwise asks for a
- * new copy. One thread uses it, for one {@link WriterSession}.
+ * Checks regularly that the backup's newest state can be restored with this member's encryption
+ * key. A restore reads the newest full <em>copy</em> of the database, and the <em>deltas</em> with
+ * the changes since. Each check lists only those objects, however long the retention is, and reads
+ * two samples: the next part of the copy and the next delta.
+ *
+ * <p>If changes are lost, it uploads them again from the <em>journal</em>, which keeps the latest
+ * ones in memory. If the journal no longer has them, it asks for a new copy. One thread uses it,
+ * for one {@link WriterSession}.
  */
 final class BackupVerifier {
     /**
-     * A new copy is made once a restore would read more segments than this. Each restart adds a
-     * segment, and each segment a few requests to a check.
+     * A new copy is made once a restore would read more segments (folders of the backup) than this.
+     * Each restart adds a segment, and each segment costs a check a few more requests.
      */
     private static final int SEGMENTS_MAX = 16;
 
@@ -44,16 +47,16 @@ final class BackupVerifier {
     /** Whether {@link #inheritedDelta} has been read. */
     private boolean isInheritedDeltaRead;
 
-    // How far sample() has read the parts of the copy and the deltas, and the delta that it reads
-    // next.
+    // How far readSamples() has read the parts of the copy and the deltas, and the delta that it
+    // reads next.
     private @Nullable Copy sampledCopy;
     private int sampledParts;
     private long sampledIndex;
     private @Nullable Delta nextSample;
 
     /**
-     * The last delta from before this session that a restore would read. It is read once, before
-     * the first check counts.
+     * The last delta from before this session that a restore would read. It must be read once
+     * before this session reports anything as restorable.
      */
     private @Nullable Delta inheritedDelta;
 
@@ -74,21 +77,25 @@ final class BackupVerifier {
     }
 
     /** The time until the next regular check. */
-    long pauseNanos() {
+    long nanosUntilNextCheck() {
         BackupSchedule.Pace pace = context.pace();
-        WriterSession.Proof proof = session.proof;
+        WriterSession.CheckResult lastCheck = session.lastCheck;
         boolean isIdleKeyspace =
-                pace.quiesces() && proof != null && proof.reaches(session.uploaded.moment());
+                pace.isForKeyspace()
+                        && lastCheck != null
+                        && lastCheck.isRestorableUpTo(session.uploadedUpTo.moment());
         return context.nanosLeft(
-                isIdleKeyspace ? pace.quiescentNanos() : pace.checkNanos(), checkedNanos);
+                isIdleKeyspace ? pace.idleCheckIntervalNanos() : pace.checkIntervalNanos(),
+                checkedNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() throws IOException {
-        Journal.Place uploaded = session.uploaded;
-        long wanted = context.progress().wantedCheck.get();
+        Journal.Place uploaded = session.uploadedUpTo;
+        long wanted = context.progress().wantedCheckIndex.get();
         isDue |=
-                pauseNanos() <= 0 || (checkedIndex < wanted && wanted <= uploaded.moment().index());
+                nanosUntilNextCheck() <= 0
+                        || (checkedIndex < wanted && wanted <= uploaded.moment().index());
         isDue |= context.progress().isRecheckWanted.getAndSet(false);
         if (!isDue) {
             return false;
@@ -108,28 +115,30 @@ final class BackupVerifier {
         Segment own = listing.segment(session.segment);
         session.requireLabel(own.label());
         BackupHistory history = listing.history(own);
-        WriterSession.Proof proof = prove(history, uploaded.moment());
-        Copy copy = proof.copy();
+        WriterSession.CheckResult result = findRestorableState(history, uploaded.moment());
+        Copy copy = result.copy();
         if (copy != null
                 && !isInheritedDeltaRead
                 && inheritedDelta != null
-                && !isReadable(inheritedDelta.name())) {
+                && !tryRead(inheritedDelta.name())) {
             return false;
         }
         isInheritedDeltaRead |= copy != null;
-        storeAndWarnOfLoss(proof);
-        if (copy == null || proof.reached() == null) {
+        storeAndWarnOfLoss(result);
+        if (copy == null || result.restorableUpTo() == null) {
             return true;
         }
-        if (proof.isWhole()) {
+        if (result.coversAllUploads()) {
             repairedFrom = null;
-            return sample(copy);
+            return readSamples(copy);
         }
-        return !repair(proof.reached(), uploaded);
+        // After a repair, another check is needed.
+        return !repair(result.restorableUpTo(), uploaded);
     }
 
     /** Finds the newest usable copy, and how far the deltas after it lead without a gap. */
-    private WriterSession.Proof prove(BackupHistory history, Moment uploaded) throws IOException {
+    private WriterSession.CheckResult findRestorableState(BackupHistory history, Moment uploaded)
+            throws IOException {
         boolean isNewest = true;
         for (Copy copy : history.latestCopies().reversed()) {
             if (session.hasOwnKeySince(history, copy.start())
@@ -137,32 +146,37 @@ final class BackupVerifier {
                     && archive.hasAllParts(copy)) {
                 inheritedDelta = null;
                 nextSample = null;
-                Moment reached = history.follow(copy.start(), this::noteIfUsable);
-                if (reached.index() >= copy.ready().index()) {
-                    boolean isWhole = reached.index() >= uploaded.index();
+                Moment reached = history.lastReachable(copy.start(), this::noteIfUsable);
+                if (reached.index() >= copy.end().index()) {
+                    boolean coversAllUploads = reached.index() >= uploaded.index();
                     boolean wantsCopy =
                             !isNewest
-                                    || (!isWhole && journalPlaceForRepair(reached) == null)
-                                    || history.since(copy.start().index()).size() > SEGMENTS_MAX;
-                    return new WriterSession.Proof(copy, reached, isWhole, wantsCopy, checkedNanos);
+                                    || (!coversAllUploads && journalPlaceForRepair(reached) == null)
+                                    || history.stretchesAfter(copy.start().index()).size()
+                                            > SEGMENTS_MAX;
+                    return new WriterSession.CheckResult(
+                            copy, reached, coversAllUploads, wantsCopy, checkedNanos);
                 }
             }
             isNewest = false;
         }
-        return new WriterSession.Proof(
+        return new WriterSession.CheckResult(
                 /* copy= */ null,
-                /* reached= */ null,
-                /* isWhole= */ false,
+                /* restorableUpTo= */ null,
+                /* coversAllUploads= */ false,
                 /* wantsCopy= */ true,
                 checkedNanos);
     }
 
-    /** Notes a delta that a restore would read. Returns false if it is of no use. */
+    /**
+     * Returns false for a delta that is known to be unreadable. Any other one may become {@link
+     * #inheritedDelta} or {@link #nextSample}.
+     */
     private boolean noteIfUsable(Delta delta) {
         if (!unreadable.isEmpty() && unreadable.contains(delta.name())) {
             return false;
         }
-        if (delta.after().index() < session.first.moment().index()) {
+        if (delta.after().index() < session.start.moment().index()) {
             inheritedDelta = delta;
         }
         if (nextSample == null && delta.last().index() > sampledIndex) {
@@ -171,15 +185,15 @@ final class BackupVerifier {
         return true;
     }
 
-    private void storeAndWarnOfLoss(WriterSession.Proof proof) {
-        WriterSession.Proof before = session.proof;
-        session.proof = proof;
-        boolean wasIntact = before == null ? proof.copy() != null : before.isWhole();
-        Copy copy = proof.copy();
+    private void storeAndWarnOfLoss(WriterSession.CheckResult result) {
+        WriterSession.CheckResult before = session.lastCheck;
+        session.lastCheck = result;
+        boolean wasIntact = before == null ? result.copy() != null : before.coversAllUploads();
+        Copy copy = result.copy();
         Copy earlier = before == null ? null : before.copy();
         boolean isCopyLost =
-                earlier != null && (copy == null || copy.ready().index() < earlier.ready().index());
-        if (wasIntact && (!proof.isWhole() || isCopyLost)) {
+                earlier != null && (copy == null || copy.end().index() < earlier.end().index());
+        if (wasIntact && (!result.coversAllUploads() || isCopyLost)) {
             context.metrics().losses.increment();
             context.log()
                     .warn(
@@ -187,7 +201,9 @@ final class BackupVerifier {
                             "history",
                             session.label.history(),
                             "restorable-revision",
-                            proof.reached() == null ? 0 : proof.reached().revision());
+                            result.restorableUpTo() == null
+                                    ? 0
+                                    : result.restorableUpTo().revision());
         }
     }
 
@@ -222,7 +238,7 @@ final class BackupVerifier {
     }
 
     /** Reads the next part and delta that were not read yet. Returns whether they are intact. */
-    private boolean sample(Copy copy) throws IOException {
+    private boolean readSamples(Copy copy) throws IOException {
         if (!copy.equals(sampledCopy)) {
             sampledCopy = copy;
             sampledParts = 0;
@@ -230,24 +246,28 @@ final class BackupVerifier {
         List<String> parts = copy.partNames();
         boolean isIntact = true;
         if (sampledParts < parts.size()) {
-            isIntact = isReadable(parts.get(sampledParts));
+            isIntact = tryRead(parts.get(sampledParts));
             sampledParts++;
         }
         Delta delta = nextSample;
         if (delta != null) {
-            isIntact &= isReadable(delta.name());
+            isIntact &= tryRead(delta.name());
             sampledIndex = delta.last().index();
         }
         return isIntact;
     }
 
-    private boolean isReadable(String name) throws IOException {
+    /**
+     * Reads an object. If it is damaged or has another key, this adds it to {@link #unreadable} and
+     * returns false.
+     */
+    private boolean tryRead(String name) throws IOException {
         try {
             var _ = archive.read(name);
             return true;
         } catch (BadObjectException | WrongKeyException e) {
-            // Fail instead if the whole volume has just been unmounted, because the object may then
-            // be intact.
+            // An object also seems bad if its volume has just been unmounted. This call throws in
+            // that case, so that the object is not marked as unreadable.
             session.requireLabel(archive);
             context.log().warn("cannot read an object of the backup", "error", e.getMessage());
             unreadable.add(name);

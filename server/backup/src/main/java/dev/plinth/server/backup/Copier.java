@@ -19,9 +19,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes full copies of the database in the target, one part in each step. After a failure, it
- * repeats only that part. It also resumes a copy that an earlier leader has left unfinished. It
- * copies nothing while this member may have wrong keys. One thread uses it, for one {@link
+ * Uploads full copies of the database to the backup. A copy consists of <em>parts</em>, and each
+ * step uploads one. After a failure, only that part is repeated. The copier also resumes a copy
+ * that an earlier leader has left unfinished; the parts from one leader are a <em>run</em>. It
+ * copies nothing while this member's data may be corrupt. One thread uses it, for one {@link
  * WriterSession}.
  */
 final class Copier {
@@ -36,14 +37,14 @@ final class Copier {
         /** Completes when the scan may begin. A resumed copy must first wait for compactions. */
         private final CompletableFuture<Void> prepared;
 
-        private int parts;
+        private int storedParts;
         private boolean isDraftStored;
 
         /** A part that is read but not stored. */
-        private @Nullable Chunk part;
+        private @Nullable Chunk pendingPart;
 
         /** The moment after the last part was read; null until then. */
-        private @Nullable Moment ready;
+        private @Nullable Moment scanEnd;
 
         Job(CopyDraft draft, DatabaseScan scan, CompletableFuture<Void> prepared) {
             this.draft = draft;
@@ -51,14 +52,15 @@ final class Copier {
             this.prepared = prepared;
         }
 
-        Copy.Run run() {
-            return new Copy.Run(draft.segment(), draft.id(), parts);
+        /** The parts that this job has stored, without those of earlier leaders. */
+        Copy.Run storedRun() {
+            return new Copy.Run(draft.segment(), draft.id(), storedParts);
         }
 
         /** Frees the job's memory. A part that is not stored will be read again. */
         void dropPart() {
-            if (part != null) {
-                part = null;
+            if (pendingPart != null) {
+                pendingPart = null;
                 scan.rewind();
             }
             scan.dropBuffer();
@@ -72,27 +74,27 @@ final class Copier {
     private final Runnable onCopy;
 
     private @Nullable Job job;
-    private boolean mayResume = true;
+    private boolean mayResumeDraft = true;
 
     /**
-     * Whether a copy was refused because this member may have wrong keys. A copy then stays due,
-     * because the reported failure only ends when a step succeeds.
+     * Whether a copy was refused because this member's data may be corrupt. A copy then stays due,
+     * because only a successful step clears the reported failure.
      */
     private boolean isRefused;
 
     /**
-     * Whether this copier holds a permit of {@link Backup.Shared#copies}. Only a keyspace needs
+     * Whether this copier holds one of {@link Backup.Shared#copyPermits}. Only a keyspace needs
      * one.
      */
     private boolean hasPermit;
 
-    private boolean isWaiting;
+    private boolean isWaitingForPermit;
 
     /**
-     * The result of the last check before the latest copy was finished. It does not know that copy,
-     * so it must not cause another one.
+     * Periodic checks of the backup decide whether a copy is due. This check ran before the latest
+     * copy was finished, so its result is outdated and must not trigger another copy.
      */
-    private WriterSession.@Nullable Proof checkBeforeLastCopy;
+    private WriterSession.@Nullable CheckResult checkBeforeLastCopy;
 
     /**
      * @param onCopy runs after each complete copy
@@ -111,15 +113,15 @@ final class Copier {
     }
 
     /** The copy in progress; null if there is none. */
-    @Nullable CopyDraft running() {
+    @Nullable CopyDraft copyInProgress() {
         return job == null ? null : job.draft;
     }
 
     /** How many parts the copy in progress has stored; -1 if there is no such copy. */
-    int parts() {
+    int storedPartCount() {
         return job == null
                 ? -1
-                : job.parts + job.draft.earlier().stream().mapToInt(Copy.Run::parts).sum();
+                : job.storedParts + job.draft.earlier().stream().mapToInt(Copy.Run::parts).sum();
     }
 
     /** Does one step, if one is due. Returns whether it did. */
@@ -127,7 +129,8 @@ final class Copier {
         try {
             return step();
         } catch (ShareExceededException e) {
-            // This may last for days, in which the other keyspaces need the permit.
+            // The keyspace's folder is over its quota. That may last for days, so release the
+            // permit for the other keyspaces.
             if (job != null) {
                 job.dropPart();
             }
@@ -141,39 +144,40 @@ final class Copier {
     }
 
     /** Whether a copy is due, but the member has too many under way. */
-    boolean isWaiting() {
-        return isWaiting;
+    boolean isWaitingForPermit() {
+        return isWaitingForPermit;
     }
 
     private boolean tryTakePermit() {
         Backup.Shared shared = context.shared();
-        hasPermit = hasPermit || (shared != null && shared.copies().tryAcquire());
+        hasPermit = hasPermit || (shared != null && shared.copyPermits().tryAcquire());
         return hasPermit || shared == null;
     }
 
     /**
-     * Lets another keyspace make a copy in place of this one. Also call this after the last step.
+     * Releases the copy permit, if this copier holds one, so that another keyspace can copy. Also
+     * call this after the last step.
      */
     void releasePermit() {
         Backup.Shared shared = context.shared();
         if (hasPermit && shared != null) {
             hasPermit = false;
-            shared.copies().release();
+            shared.copyPermits().release();
         }
     }
 
     private boolean step() throws IOException {
-        isWaiting = false;
-        if (context.member().hasCorruptAlarm()) {
-            // A draft does not say who has written its parts, and that member may have had wrong
-            // keys.
-            mayResume = false;
+        isWaitingForPermit = false;
+        if (context.leadership().hasCorruptAlarm()) {
+            // A draft does not say which member has written its parts, and that member's data may
+            // have been corrupt.
+            mayResumeDraft = false;
         }
         Job running = job;
         if (running == null && !isRefused && !isDue()) {
             return false;
         }
-        if (context.member().isSuspect()) {
+        if (context.leadership().mayHaveCorruptData()) {
             isRefused = true;
             job = null;
             throw new IOException(
@@ -181,67 +185,67 @@ final class Copier {
                             + " once it is disarmed, or a member leads that it does not suspect");
         }
         if (running == null) {
-            isWaiting = !tryTakePermit();
-            return !isWaiting && start();
+            isWaitingForPermit = !tryTakePermit();
+            return !isWaitingForPermit && start();
         }
-        Moment ready = running.ready;
-        return ready == null
+        Moment scanEnd = running.scanEnd;
+        return scanEnd == null
                 ? running.prepared.isDone() && tryTakePermit() && writePart(running)
-                : complete(running, ready);
+                : complete(running, scanEnd);
     }
 
     private boolean isDue() {
-        WriterSession.Proof proof = session.proof;
-        if (proof == null || proof.equals(checkBeforeLastCopy)) {
+        WriterSession.CheckResult lastCheck = session.lastCheck;
+        if (lastCheck == null || lastCheck.equals(checkBeforeLastCopy)) {
             return false;
         }
-        Copy newest = proof.copy();
-        if (newest == null || proof.wantsCopy()) {
+        Copy newest = lastCheck.copy();
+        if (newest == null || lastCheck.wantsCopy()) {
             return true;
         }
 
-        return newest.start().index() < context.progress().wantedCopy.get()
-                || (isOld(newest) && newest.ready().index() < session.uploaded.moment().index());
+        return newest.start().index() < context.progress().wantedCopyIndex.get()
+                || (isOld(newest) && newest.end().index() < session.uploadedUpTo.moment().index());
     }
 
     private boolean isOld(Copy copy) {
         long nowMillis = context.clock().wallMillis();
         long interval = context.schedule().copyIntervalMillis();
-        if (!context.pace().quiesces()) {
+        if (!context.pace().isForKeyspace()) {
             // A copy from far in the future counts as old too, because either its time or this
             // member's clock is wrong.
-            return Math.abs(nowMillis - copy.ready().millis()) >= interval;
+            return Math.abs(nowMillis - copy.end().millis()) >= interval;
         }
         // Each keyspace has its own offset in the interval, so that keyspaces which were created
         // together do not always copy together.
         long offset =
                 Long.remainderUnsigned(
-                        Long.parseUnsignedLong(context.member().cluster(), 16), interval);
-        return (nowMillis + offset) / interval > (copy.ready().millis() + offset) / interval
-                || copy.ready().millis() - nowMillis >= interval;
+                        Long.parseUnsignedLong(context.leadership().clusterId(), 16), interval);
+        return (nowMillis + offset) / interval > (copy.end().millis() + offset) / interval
+                || copy.end().millis() - nowMillis >= interval;
     }
 
     private boolean start() throws IOException {
         Backend database = backend.get();
-        Journal.Place now = context.journal().end();
-        if (now == null) {
+        Journal.Place journalEnd = context.journal().end();
+        if (journalEnd == null) {
             return false;
         }
-        job = mayResume ? resume(database) : null;
-        mayResume = false;
+        job = mayResumeDraft ? resume(database) : null;
+        mayResumeDraft = false;
         isRefused = false;
         if (job == null) {
-            Moment start = now.moment();
+            Moment start = journalEnd.moment();
             job =
                     new Job(
-                            draft(start, List.of()),
-                            scan(database, start),
+                            newDraft(start, List.of()),
+                            newScan(database, start),
                             CompletableFuture.completedFuture(null));
         }
         return true;
     }
 
-    private CopyDraft draft(Moment start, List<Copy.Run> earlier) {
+    private CopyDraft newDraft(Moment start, List<Copy.Run> earlier) {
         return new CopyDraft(
                 session.segment,
                 Ids.make(context.clock().wallMillis(), context.random()),
@@ -249,7 +253,7 @@ final class Copier {
                 earlier);
     }
 
-    private DatabaseScan scan(Backend database, Moment start) {
+    private DatabaseScan newScan(Backend database, Moment start) {
         return new DatabaseScan(database, start.revision(), context.schedule().objectBytes());
     }
 
@@ -258,18 +262,18 @@ final class Copier {
         SegmentListing listing = new SegmentListing(archive);
         BackupHistory history = listing.history(listing.segment(session.segment));
         CopyDraft unfinished = newestDraft(history);
-        // The changes since the start of that copy must all have this member's key, and must lead
-        // up to this session without a gap.
+        // The changes since the start of that copy must all be encrypted with this member's key,
+        // and must lead up to this session without a gap.
         if (unfinished == null
                 || !session.hasOwnKeySince(history, unfinished.start())
-                || history.follow(unfinished.start(), _ -> true).index()
-                        < session.first.moment().index()) {
+                || history.lastReachable(unfinished.start(), _ -> true).index()
+                        < session.start.moment().index()) {
             return null;
         }
         List<Copy.Run> runs = new ArrayList<>(unfinished.earlier());
-        runs.add(archive.stored(unfinished.segment(), unfinished.id()));
+        runs.add(archive.storedRun(unfinished.segment(), unfinished.id()));
         runs.removeIf(run -> run.parts() == 0);
-        DatabaseScan scan = scan(database, unfinished.start());
+        DatabaseScan scan = newScan(database, unfinished.start());
         if (runs.isEmpty() || !resumeAfter(scan, runs.getLast())) {
             return null;
         }
@@ -280,11 +284,12 @@ final class Copier {
                         session.label.history(),
                         "parts",
                         runs.stream().mapToInt(Copy.Run::parts).sum());
-        // The stored parts may lack a deletion that their writer had compacted away. The key would
-        // come back unless the older values are gone here too.
-        BackupLeadership member = context.member();
+        // The earlier leader may have compacted a tombstone before it wrote its parts. If this
+        // member still copied the key's older values, a restore would bring the key back. So finish
+        // the same compactions first.
+        BackupLeadership member = context.leadership();
         return new Job(
-                draft(unfinished.start(), runs),
+                newDraft(unfinished.start(), runs),
                 scan,
                 member.catchUp().thenCompose(_ -> member.finishCompactions()));
     }
@@ -298,17 +303,20 @@ final class Copier {
         }
     }
 
-    /** The draft that has come furthest among those that began after the newest copy. */
+    /**
+     * Among the drafts that began after the newest copy, returns the one with the latest start. Of
+     * equal ones, it takes that with the most earlier runs.
+     */
     private @Nullable CopyDraft newestDraft(BackupHistory history) throws IOException {
         List<Copy> copies = history.latestCopies();
         long afterIndex = copies.isEmpty() ? 0 : copies.getLast().start().index();
         CopyDraft newest = null;
-        for (BackupHistory.Stretch stretch : history.since(afterIndex)) {
+        for (BackupHistory.Stretch stretch : history.stretchesAfter(afterIndex)) {
             String segment = stretch.segment().name();
             // A segment that has grown beyond this history may have parts from another cluster.
-            boolean isOwn =
-                    stretch.limit() == null || stretch.reaches(stretch.segment().endIndex());
-            for (String id : isOwn ? archive.drafts(segment) : List.<String>of()) {
+            boolean isWithinHistory =
+                    stretch.limit() == null || stretch.isWithinLimit(stretch.segment().endIndex());
+            for (String id : isWithinHistory ? archive.draftIds(segment) : List.<String>of()) {
                 CopyDraft draft = archive.draft(segment, id);
                 if (draft != null
                         && draft.start().index() > afterIndex
@@ -327,14 +335,14 @@ final class Copier {
     }
 
     private boolean writePart(Job running) throws IOException {
-        Chunk part = running.part;
+        Chunk part = running.pendingPart;
         if (part == null) {
             // Drop the job until the part is read, so that an exception ends it: a scan that has
             // failed halfway cannot go on.
             job = null;
-            BackupLeadership.require(running.prepared);
+            BackupLeadership.await(running.prepared);
             part = running.scan.nextPart();
-            running.part = part;
+            running.pendingPart = part;
             job = running;
         }
         // A copy that ends with this part needs no draft, because there is nothing left to resume.
@@ -342,32 +350,37 @@ final class Copier {
             countWritten(archive.write(running.draft));
             running.isDraftStored = true;
         }
-        countWritten(archive.write(running.run().partName(running.parts), part));
-        running.part = null;
-        running.parts++;
+        countWritten(archive.write(running.storedRun().partName(running.storedParts), part));
+        running.pendingPart = null;
+        running.storedParts++;
         if (running.scan.isDone()) {
-            Journal.Place now = context.journal().end();
+            Journal.Place journalEnd = context.journal().end();
             // The journal has no end if a leader's snapshot has replaced the database. The copy is
             // then of no use.
-            if (now == null) {
+            if (journalEnd == null) {
                 job = null;
             } else {
-                running.ready = now.moment();
+                running.scanEnd = journalEnd.moment();
             }
         }
         return true;
     }
 
     /**
-     * Marks the copy as complete, once the changes up to {@code ready} are uploaded. Until then, it
-     * asks for their upload and returns false.
+     * Marks the copy as complete, once the changes up to {@code scanEnd} are uploaded. Until then,
+     * it asks for their upload and returns false.
      */
-    private boolean complete(Job running, Moment ready) throws IOException {
-        if (session.uploaded.moment().index() < ready.index()) {
-            context.progress().wantedUpload.accumulateAndGet(ready.index(), Math::max);
+    private boolean complete(Job running, Moment scanEnd) throws IOException {
+        if (session.uploadedUpTo.moment().index() < scanEnd.index()) {
+            context.progress().wantedUploadIndex.accumulateAndGet(scanEnd.index(), Math::max);
             return false;
         }
-        Copy copy = new Copy(running.draft.start(), ready, running.run(), running.draft.earlier());
+        Copy copy =
+                new Copy(
+                        running.draft.start(),
+                        scanEnd,
+                        running.storedRun(),
+                        running.draft.earlier());
         if (!archive.hasAllParts(copy)) {
             job = null;
             throw new IOException("parts of the copy " + running.draft.id() + " have disappeared");
@@ -379,11 +392,11 @@ final class Copier {
                         "history",
                         session.label.history(),
                         "revision",
-                        ready.revision(),
+                        scanEnd.revision(),
                         "parts",
-                        parts());
+                        storedPartCount());
         job = null;
-        checkBeforeLastCopy = session.proof;
+        checkBeforeLastCopy = session.lastCheck;
         onCopy.run();
         return true;
     }

@@ -27,22 +27,26 @@ import org.jspecify.annotations.Nullable;
  * keep growing while a slow target receives the copy.
  *
  * <p>The rows therefore come from different moments. A restore makes them consistent by applying
- * the changes that were made during the scan. For that, the order matters. The small buckets, which
- * are all but the one with the keys' revisions, come first. So the mark of the last finished
- * compaction is read before any key. Revisions are read from the newest to the oldest, because a
- * compaction deletes in the other direction: if the scan misses the deletion of a key, it also
- * misses the key's older values.
+ * the changes that were made during the scan. That needs this order:
+ *
+ * <ol>
+ *   <li>The <em>small buckets</em>, which are all except {@code key}. So the revision of the last
+ *       finished compaction is read before any key.
+ *   <li>The revisions in bucket {@code key}, from the newest to the oldest. A compaction deletes in
+ *       the other direction. So if it removes a key's tombstone before the scan reads it, the key's
+ *       older values are gone too.
+ * </ol>
  */
 final class DatabaseScan {
     private final Backend backend;
     private final int partBytes;
-    private final Deque<SchemaBucket> buckets = new ArrayDeque<>();
+    private final Deque<SchemaBucket> remainingSmallBuckets = new ArrayDeque<>();
     private final Scan scan = new Scan();
     private final ByteView key = new ByteView();
     private final ByteView value = new ByteView();
 
     /** The first key of the current small bucket that is still to be read. */
-    private byte @Nullable [] next;
+    private byte @Nullable [] nextKey;
 
     /** Revisions below this key are still to be read; null if there are none. */
     private byte @Nullable [] revisionsBelow;
@@ -50,9 +54,9 @@ final class DatabaseScan {
     private ByteBuffer part = ByteBuffer.allocate(0);
 
     // Where the last part began, for rewind().
-    private List<SchemaBucket> earlierBuckets = List.of();
-    private byte @Nullable [] earlierNext;
-    private byte @Nullable [] earlierRevisionsBelow;
+    private List<SchemaBucket> bucketsAtPartStart = List.of();
+    private byte @Nullable [] nextKeyAtPartStart;
+    private byte @Nullable [] revisionsBelowAtPartStart;
 
     /**
      * @param revision the last revision to read
@@ -62,8 +66,8 @@ final class DatabaseScan {
         this.partBytes = partBytes;
         this.revisionsBelow =
                 RevisionKey.encode(revision + 1, /* sub= */ 0, /* tombstone= */ false);
-        buckets.addAll(List.of(SchemaBucket.values()));
-        buckets.remove(SchemaBucket.KEY);
+        remainingSmallBuckets.addAll(List.of(SchemaBucket.values()));
+        remainingSmallBuckets.remove(SchemaBucket.KEY);
     }
 
     /**
@@ -75,7 +79,7 @@ final class DatabaseScan {
     boolean resumeAfter(String name, byte[] content) throws IOException {
         // This list only gets the part's first revision, which is its lowest.
         List<MemorySegment> revisions = new ArrayList<>();
-        RecordFormat.rows(
+        RecordFormat.forEachRow(
                 name,
                 ByteBuffer.wrap(content),
                 (bucket, rowKey, _) -> {
@@ -84,7 +88,7 @@ final class DatabaseScan {
                     }
                 });
         if (!revisions.isEmpty()) {
-            buckets.clear();
+            remainingSmallBuckets.clear();
             revisionsBelow = revisions.getFirst().toArray(ValueLayout.JAVA_BYTE);
         }
         return !revisions.isEmpty();
@@ -96,13 +100,13 @@ final class DatabaseScan {
 
     /** Returns the next rows, which are valid until the next call. */
     Chunk nextPart() {
-        earlierBuckets = List.copyOf(buckets);
-        earlierNext = next;
-        earlierRevisionsBelow = revisionsBelow;
+        bucketsAtPartStart = List.copyOf(remainingSmallBuckets);
+        nextKeyAtPartStart = nextKey;
+        revisionsBelowAtPartStart = revisionsBelow;
         try (ReadTransaction read = backend.flushedRead()) {
             part.clear();
             UsedPages used = new UsedPages();
-            while (!buckets.isEmpty() && part.position() < partBytes) {
+            while (!remainingSmallBuckets.isEmpty() && part.position() < partBytes) {
                 readSmallBucket(read, used);
             }
             if (part.position() < partBytes) {
@@ -116,10 +120,10 @@ final class DatabaseScan {
 
     /** Goes back to where the last part began, as if it had never been read. */
     void rewind() {
-        buckets.clear();
-        buckets.addAll(earlierBuckets);
-        next = earlierNext;
-        revisionsBelow = earlierRevisionsBelow;
+        remainingSmallBuckets.clear();
+        remainingSmallBuckets.addAll(bucketsAtPartStart);
+        nextKey = nextKeyAtPartStart;
+        revisionsBelow = revisionsBelowAtPartStart;
     }
 
     /** Frees the memory of the last part. */
@@ -128,15 +132,15 @@ final class DatabaseScan {
     }
 
     private void readSmallBucket(ReadTransaction read, UsedPages used) {
-        SchemaBucket bucket = buckets.getFirst();
+        SchemaBucket bucket = remainingSmallBuckets.getFirst();
         Cursor cursor = cursor(read, bucket, used);
-        boolean more = next == null ? cursor.first() : cursor.seek(next);
+        boolean more = nextKey == null ? cursor.first() : cursor.seek(nextKey);
         for (; more && part.position() < partBytes; more = cursor.next()) {
             add(bucket, cursor);
         }
-        next = more ? cursor.keyBytes() : null;
+        nextKey = more ? cursor.keyBytes() : null;
         if (!more) {
-            buckets.removeFirst();
+            remainingSmallBuckets.removeFirst();
         }
     }
 
@@ -158,6 +162,7 @@ final class DatabaseScan {
             }
         }
         revisionsBelow = more ? cursor.keyBytes() : null;
+        // If the cursor has run past the oldest row, move it back there.
         boolean isAtRow = more || cursor.first();
         for (; isAtRow && rows > 0; rows--, isAtRow = cursor.next()) {
             add(SchemaBucket.KEY, cursor);
@@ -171,7 +176,7 @@ final class DatabaseScan {
     private int load(Cursor cursor) {
         cursor.key(key);
         cursor.value(value);
-        return RecordFormat.ROW_BYTES + key.length() + value.length();
+        return RecordFormat.ROW_HEADER_BYTES + key.length() + value.length();
     }
 
     private void add(SchemaBucket bucket, Cursor cursor) {
@@ -179,7 +184,7 @@ final class DatabaseScan {
         if (part.capacity() < needed) {
             part = ByteBuffer.allocate(needed + Math.min(needed, partBytes / 4)).put(part.flip());
         }
-        RecordFormat.putRow(part, bucket, key.length(), value.length());
+        RecordFormat.putRowHeader(part, bucket, key.length(), value.length());
         key.copyTo(0, part.array(), part.position(), key.length());
         value.copyTo(0, part.array(), part.position() + key.length(), value.length());
         part.position(needed);

@@ -10,24 +10,24 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Replaces many small deltas, which are the backup's objects with changes, by one. It writes the
- * merged delta from the member's journal in memory, so it downloads nothing. It deletes the small
- * deltas only after it has read the merged one back. It overwrites nothing, and it stops while the
- * target refuses deletions, as merging would then only add objects. One thread uses it, for one
- * {@link WriterSession}.
+ * Merges many small deltas into one. A delta is an object of the backup with the changes of
+ * consecutive log entries. This class writes the merged delta from the member's journal in memory,
+ * so it downloads nothing. It deletes the small deltas only after it has read the merged one back,
+ * and overwrites nothing. It pauses while the target refuses deletions, as merging would then only
+ * add objects. One thread uses it, for one {@link WriterSession}.
  */
 final class DeltaMerger {
     /** If fewer deltas than this fill an object, they are large already, and are not merged. */
     private static final int DELTAS_MIN = 8;
 
     /** A merged delta whose small deltas are still to be deleted. */
-    private record Merged(Delta delta, long nanos) {}
+    private record Merged(Delta delta, long writtenNanos) {}
 
     private final WriterSession session;
     private final Archive archive;
     private final DeltaWriter writer;
     private final BackupContext context;
-    private final Deque<Merged> merged = new ArrayDeque<>();
+    private final Deque<Merged> pendingDeletions = new ArrayDeque<>();
 
     /** Where the next merged delta begins. */
     private Journal.Place from;
@@ -42,38 +42,39 @@ final class DeltaMerger {
         this.archive = archive;
         this.writer = writer;
         this.context = context;
-        this.from = session.first;
+        this.from = session.start;
     }
 
     /** Stores a merged delta, if one is due. Returns whether it did something. */
     boolean merge() throws IOException {
-        long count = session.deltas.get();
-        Journal.Place to = session.uploaded;
+        long count = session.deltaCount.get();
+        Journal.Place to = session.uploadedUpTo;
         long deltas = count - deltasBefore;
         long bytes = to.position() - from.position();
         // A merged delta must fit into one object, and the journal must still have its entries.
         long bytesMax =
-                Math.min(context.schedule().objectBytes(), context.journal().likelyBytes() / 2);
+                Math.min(
+                        context.schedule().objectBytes(), context.journal().expectedCapacity() / 2);
         // Merge at three quarters of that size, so that the latest delta is likely to fit too.
-        if (deltas < context.pace().mergedDeltas() && bytes < bytesMax * 3 / 4) {
+        if (deltas < context.pace().deltasPerMerge() && bytes < bytesMax * 3 / 4) {
             return false;
         }
         boolean isWorthMerging =
-                deltas >= Math.min(DELTAS_MIN, context.pace().mergedDeltas()) && bytes > 0;
+                deltas >= Math.min(DELTAS_MIN, context.pace().deltasPerMerge()) && bytes > 0;
         DeltaWriter.Written written =
                 isWorthMerging && !isDeletionRefused
                         ? writer.write(session.segment, from, bytes)
                         : null;
         if (written != null) {
-            merged.add(new Merged(written.delta(), context.clock().monotonicNanos()));
+            pendingDeletions.add(new Merged(written.delta(), context.clock().monotonicNanos()));
         }
         from = to;
         deltasBefore = count;
         return true;
     }
 
-    boolean hasDeletionsAhead() {
-        return !merged.isEmpty();
+    boolean hasPendingDeletions() {
+        return !pendingDeletions.isEmpty();
     }
 
     /**
@@ -81,8 +82,9 @@ final class DeltaMerger {
      * Returns whether it did a step.
      */
     boolean deleteReplaced() throws IOException {
-        Merged oldest = merged.peek();
-        if (oldest == null || !context.hasPassed(context.pace().checkNanos(), oldest.nanos())) {
+        Merged oldest = pendingDeletions.peek();
+        if (oldest == null
+                || !context.hasPassed(context.pace().checkIntervalNanos(), oldest.writtenNanos())) {
             return false;
         }
         Delta delta = oldest.delta();
@@ -103,7 +105,7 @@ final class DeltaMerger {
             }
             isDeletionRefused = false;
         }
-        merged.remove();
+        pendingDeletions.remove();
         return true;
     }
 

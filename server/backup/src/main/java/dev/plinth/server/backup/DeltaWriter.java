@@ -6,8 +6,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores entries of the member's journal in the backup's target, as objects called deltas. One
- * thread.
+ * Uploads entries of the journal, which holds the member's latest changes in memory, to the backup.
+ * Each uploaded object is called a delta. Not thread-safe.
  */
 final class DeltaWriter {
     /**
@@ -34,15 +34,15 @@ final class DeltaWriter {
      * @return null if the journal no longer has them
      */
     @Nullable Written write(String segment, Journal.Place from, long bytes) throws IOException {
-        int objectBytes = context.schedule().objectBytes();
+        int objectBytesMax = context.schedule().objectBytes();
         // Only the main store keeps its buffer between calls. With many keyspaces, that would take
         // too much memory.
-        boolean keepsBuffer = !context.pace().quiesces();
-        if (keepsBuffer && buffer.length < Math.min(bytes, objectBytes)) {
-            buffer = new byte[(int) Math.min(2 * bytes, objectBytes)];
+        boolean keepsBuffer = !context.pace().isForKeyspace();
+        if (keepsBuffer && buffer.length < Math.min(bytes, objectBytesMax)) {
+            buffer = new byte[(int) Math.min(2 * bytes, objectBytesMax)];
         }
-        byte[] room = keepsBuffer ? buffer : new byte[(int) Math.min(bytes, objectBytes)];
-        Journal.Batch batch = context.journal().read(from, bytes, room);
+        byte[] readBuffer = keepsBuffer ? buffer : new byte[(int) Math.min(bytes, objectBytesMax)];
+        Journal.Batch batch = context.journal().read(from, bytes, readBuffer);
         if (batch == null) {
             return null;
         }

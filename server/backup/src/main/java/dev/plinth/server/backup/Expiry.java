@@ -31,31 +31,31 @@ import org.jspecify.annotations.Nullable;
  * copy is stored in parts, and a <em>draft</em> describes a copy that is not finished. A
  * <em>run</em> is the parts that one member wrote in a row, so a copy that was resumed has several.
  *
- * <p>A copy that stays keeps all changes since its start. The object that marks a copy as complete
- * is deleted before its parts, so an interruption leaves no copy that looks complete but is not.
- * Another cluster may have another retention, so its segments stay until it has written nothing for
- * a long time.
+ * <p>If a copy is kept, so are all changes since its start. The object that marks a copy as
+ * complete is deleted before its parts, so an interruption leaves no copy that looks complete but
+ * is not. Another cluster may have another retention, so its segments stay until it has written
+ * nothing for a long time. Even an idle cluster uploads a <em>heartbeat</em> at regular intervals.
  */
 final class Expiry {
     /**
      * How long another cluster must have written nothing before its segments are deleted, unless
      * the retention is longer.
      */
-    private static final long FOREIGN_MILLIS = TimeUnit.DAYS.toMillis(30);
+    private static final long OTHER_CLUSTER_GRACE_MILLIS = TimeUnit.DAYS.toMillis(30);
 
     /**
      * For this many heartbeat intervals, objects without a complete copy may belong to a copy that
      * another member is making.
      */
-    private static final int ABANDONED_BEATS = 60;
+    private static final int ABANDONED_AFTER_HEARTBEATS = 60;
 
     /**
-     * After this many heartbeat intervals, a cluster that this one was restored from has shown
-     * whether it still runs.
+     * This cluster may have been restored from another one's backup. That other cluster counts as
+     * stopped once it has written nothing for this many heartbeat intervals.
      */
-    private static final int SILENT_BEATS = 10;
+    private static final int STOPPED_AFTER_HEARTBEATS = 10;
 
-    /** The names of objects to delete, which are listed only as they are needed. */
+    /** A lazy iterator over the names of objects to delete. */
     interface Names {
         /** Returns the next name; null after the last one. */
         @Nullable String next() throws IOException;
@@ -76,28 +76,30 @@ final class Expiry {
         this.listing = new SegmentListing(archive);
         this.nowMillis = context.clock().wallMillis();
         this.retentionStartMillis = nowMillis - context.schedule().retentionMillis();
-        this.abandonedBeforeMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
+        this.abandonedBeforeMillis =
+                nowMillis - context.pace().heartbeatsToMillis(ABANDONED_AFTER_HEARTBEATS);
     }
 
     /**
      * Returns the objects to delete, in the order of their deletion.
      *
-     * @param proven the copy that the last check has found restorable, which must stay
-     * @param running the copy in progress
+     * @param verifiedCopy the copy that the last check has found restorable, which must stay
+     * @param copyInProgress the copy that this member is making, if any
      */
-    List<Names> plan(@Nullable Copy proven, @Nullable CopyDraft running) throws IOException {
+    List<Names> plan(@Nullable Copy verifiedCopy, @Nullable CopyDraft copyInProgress)
+            throws IOException {
         Segment own = listing.segment(session.segment);
         session.requireLabel(own.label());
         List<Segment> managed = managedSegments(own);
         Set<Copy> kept = copiesToKeep(managed, own);
-        if (proven != null) {
-            kept.add(proven);
+        if (verifiedCopy != null) {
+            kept.add(verifiedCopy);
         }
         Set<String> neededRuns = new HashSet<>();
         kept.forEach(copy -> copy.runs().forEach(run -> neededRuns.add(run.id())));
-        if (running != null) {
-            neededRuns.add(running.id());
-            running.earlier().forEach(run -> neededRuns.add(run.id()));
+        if (copyInProgress != null) {
+            neededRuns.add(copyInProgress.id());
+            copyInProgress.earlier().forEach(run -> neededRuns.add(run.id()));
         }
         Set<String> finishedRuns = new HashSet<>();
         List<String> expiredCopies = new ArrayList<>();
@@ -112,26 +114,29 @@ final class Expiry {
                                     "history",
                                     listing.history(segment).name(),
                                     "copy",
-                                    copy.last().id());
+                                    copy.lastRun().id());
                 }
             }
         }
         List<Names> plan = new ArrayList<>(List.of(namesOf(expiredCopies)));
-        Map<String, Long> needed = neededChanges(managed, own, kept, running);
+        Map<String, Long> neededAfterIndexes =
+                neededAfterIndexBySegment(managed, own, kept, copyInProgress);
         for (Segment segment : managed) {
-            // This is null if no restore needs the segment. All of it then goes, with its label
-            // last, unless it is so new that its first copy may be in progress.
-            Long afterIndex = needed.get(segment.name());
-            boolean mayAwaitCopy =
+            // This is null if no restore needs the segment. The whole segment is then deleted, with
+            // its label last. The exception is a new segment, whose first copy may be in progress.
+            Long afterIndex = neededAfterIndexes.get(segment.name());
+            boolean mayHaveCopyInProgress =
                     segment.copies().isEmpty() && endMillis(segment) > abandonedBeforeMillis;
-            if (afterIndex != null || !mayAwaitCopy) {
+            if (afterIndex != null || !mayHaveCopyInProgress) {
                 plan.add(namesOf(leftovers(segment.name(), neededRuns, finishedRuns)));
-                plan.add(deltas(segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
+                plan.add(
+                        deltasUpTo(
+                                segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
             }
             if (afterIndex == null
-                    && !mayAwaitCopy
-                    && (segment.label() != null || segment.damage() != null)) {
-                plan.add(namesOf(List.of(SegmentLabel.name(segment.name()))));
+                    && !mayHaveCopyInProgress
+                    && (segment.label() != null || segment.labelDamage() != null)) {
+                plan.add(namesOf(List.of(SegmentLabel.objectName(segment.name()))));
             }
         }
         return plan;
@@ -143,7 +148,7 @@ final class Expiry {
         List<Segment> past = new ArrayList<>(List.of(own));
         for (int i = 0; i < past.size(); i++) {
             for (Segment other : listing.segments()) {
-                if (!past.contains(other) && isPast(other, past.get(i))) {
+                if (!past.contains(other) && isPredecessor(other, past.get(i))) {
                     past.add(other);
                 }
             }
@@ -153,7 +158,8 @@ final class Expiry {
             lastWriteMillisByHistory.merge(
                     listing.history(segment).name(), endMillis(segment), Math::max);
         }
-        long forgottenBeforeMillis = Math.min(retentionStartMillis, nowMillis - FOREIGN_MILLIS);
+        long graceStartMillis =
+                Math.min(retentionStartMillis, nowMillis - OTHER_CLUSTER_GRACE_MILLIS);
         List<Segment> managed = new ArrayList<>();
         Set<Segment> neededByOthers = new HashSet<>();
         for (Segment segment : listing.segments()) {
@@ -161,9 +167,9 @@ final class Expiry {
             if (past.contains(segment)
                     || segment.label() == null
                     || lastWriteMillisByHistory.getOrDefault(history.name(), nowMillis)
-                            < forgottenBeforeMillis) {
+                            < graceStartMillis) {
                 managed.add(segment);
-            } else if (endMillis(segment) >= forgottenBeforeMillis) {
+            } else if (endMillis(segment) >= graceStartMillis) {
                 // Its cluster may still run, and needs what it wrote before its restarts.
                 history.stretches().forEach(stretch -> neededByOthers.add(stretch.segment()));
             }
@@ -177,19 +183,22 @@ final class Expiry {
      * Whether {@code earlier} belongs to the past of {@code later}, and not to another cluster that
      * still runs.
      */
-    private boolean isPast(Segment earlier, Segment later) throws IOException {
+    private boolean isPredecessor(Segment earlier, Segment later) throws IOException {
         SegmentLabel label = later.label();
         if (label == null || !label.seen().containsKey(earlier.name())) {
             return false;
         }
-        if (!listing.succeeds(later, earlier)) {
-            return listing.overtakes(listing.segment(session.segment), earlier);
+        if (!listing.isSuccessor(later, earlier)) {
+            // It still belongs to our past if our own history contains all of its log.
+            return listing.supersedes(listing.segment(session.segment), earlier);
         }
-        // label.own() is the entry that the writer of "later" proposed for its label. If "earlier"
-        // ends beyond that entry, it may belong to the cluster that this one was restored from. It
-        // is then our past only once that cluster has been silent for a while.
+        // label.own() is the log entry that the writer of "later" proposed when it made the label.
+        // If "earlier" ends beyond that entry, "earlier" may belong to the cluster from whose
+        // backup this one was restored. It then counts as a predecessor only once that cluster has
+        // been silent for a while.
         return earlier.endIndex() <= label.own().index()
-                || endMillis(earlier) < nowMillis - context.pace().beatsMillis(SILENT_BEATS);
+                || endMillis(earlier)
+                        < nowMillis - context.pace().heartbeatsToMillis(STOPPED_AFTER_HEARTBEATS);
     }
 
     private static long endMillis(Segment segment) throws IOException {
@@ -218,7 +227,7 @@ final class Expiry {
     private List<Copy> coveringRetention(List<Copy> copies) {
         int first = 0;
         for (int i = 0; i < copies.size(); i++) {
-            long millis = copies.get(i).ready().millis();
+            long millis = copies.get(i).end().millis();
             if (millis <= retentionStartMillis) {
                 first = i;
             } else if (millis <= nowMillis) {
@@ -231,8 +240,8 @@ final class Expiry {
     }
 
     /** For each segment that stays, the index after which its changes are needed. */
-    private Map<String, Long> neededChanges(
-            List<Segment> managed, Segment own, Set<Copy> kept, @Nullable CopyDraft running)
+    private Map<String, Long> neededAfterIndexBySegment(
+            List<Segment> managed, Segment own, Set<Copy> kept, @Nullable CopyDraft copyInProgress)
             throws IOException {
         Map<String, Long> needed = new HashMap<>();
         for (Segment segment : managed) {
@@ -243,13 +252,13 @@ final class Expiry {
                             .mapToLong(copy -> copy.start().index())
                             .min()
                             .orElse(segment.equals(own) ? 0 : Long.MAX_VALUE);
-            if (segment.equals(own) && running != null) {
-                afterIndex = Math.min(afterIndex, running.start().index());
+            if (segment.equals(own) && copyInProgress != null) {
+                afterIndex = Math.min(afterIndex, copyInProgress.start().index());
             }
             if (afterIndex != Long.MAX_VALUE) {
                 // Also keep a segment that ends exactly at afterIndex, because it may hold the
                 // copy.
-                for (BackupHistory.Stretch stretch : history.since(afterIndex - 1)) {
+                for (BackupHistory.Stretch stretch : history.stretchesAfter(afterIndex - 1)) {
                     needed.merge(stretch.segment().name(), afterIndex, Math::min);
                 }
             }
@@ -258,26 +267,26 @@ final class Expiry {
     }
 
     /** Parts of expired and abandoned copies, and drafts that are of no more use. */
-    private List<String> leftovers(String segment, Set<String> needed, Set<String> finished)
+    private List<String> leftovers(String segment, Set<String> neededRuns, Set<String> finishedRuns)
             throws IOException {
         List<String> names = new ArrayList<>();
-        for (String id : archive.drafts(segment)) {
-            if (finished.contains(id)
-                    || (!needed.contains(id) && Ids.isOlder(id, abandonedBeforeMillis))) {
-                names.add(CopyDraft.name(segment, id));
+        for (String id : archive.draftIds(segment)) {
+            if (finishedRuns.contains(id)
+                    || (!neededRuns.contains(id) && Ids.isOlder(id, abandonedBeforeMillis))) {
+                names.add(CopyDraft.objectName(segment, id));
             }
         }
         for (Archive.Part part : archive.parts(segment)) {
-            if (!needed.contains(part.run())
-                    && (finished.contains(part.run())
-                            || Ids.isOlder(part.run(), abandonedBeforeMillis))) {
+            if (!neededRuns.contains(part.runId())
+                    && (finishedRuns.contains(part.runId())
+                            || Ids.isOlder(part.runId(), abandonedBeforeMillis))) {
                 names.add(part.name());
             }
         }
         return names;
     }
 
-    private Names deltas(String segment, long upToIndex) {
+    private Names deltasUpTo(String segment, long upToIndex) {
         Archive.Deltas deltas = archive.deltas(segment, /* fromIndex= */ 0);
         return () -> {
             Delta delta = deltas.next();

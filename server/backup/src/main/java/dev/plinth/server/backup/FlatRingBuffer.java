@@ -22,12 +22,13 @@ final class FlatRingBuffer implements RingBuffer {
     }
 
     @Override
-    public void append(MemorySegment source, long at, long length) {
+    public void append(MemorySegment source, long sourceOffset, long length) {
         long offset = end % capacity();
         long bytesBeforeWrap = Math.min(length, capacity() - offset);
-        MemorySegment.copy(source, at, memory, offset, bytesBeforeWrap);
+        MemorySegment.copy(source, sourceOffset, memory, offset, bytesBeforeWrap);
         if (bytesBeforeWrap < length) {
-            MemorySegment.copy(source, at + bytesBeforeWrap, memory, 0, length - bytesBeforeWrap);
+            MemorySegment.copy(
+                    source, sourceOffset + bytesBeforeWrap, memory, 0, length - bytesBeforeWrap);
         }
         end += length;
     }

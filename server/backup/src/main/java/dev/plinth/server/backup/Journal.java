@@ -23,10 +23,13 @@ import org.jspecify.annotations.Nullable;
  * which the backup uploads changes. Every member keeps a journal, so a new leader has the changes
  * that the old one did not upload.
  *
- * <p>It has a limited size and never makes the apply loop wait for the target: new entries
+ * <p>A <em>row</em> is a changed key of a bucket, with its value. A {@link Moment} identifies the
+ * store's state after an entry.
+ *
+ * <p>The journal is a ring buffer, and never makes the apply loop wait for an upload: new entries
  * overwrite the oldest. An entry costs a checksum of its data and one copy of its rows. Where
- * changes are missing, the journal has a <em>hole</em>: an entry without rows whose size is {@link
- * #HOLE}.
+ * changes are missing, the journal has a <em>hole</em>: an entry that has no rows, and has the size
+ * {@link #HOLE}.
  *
  * <p>Any thread may read. A reader copies without the lock, and then checks with the lock that
  * nothing was overwritten in the meantime.
@@ -35,7 +38,7 @@ public final class Journal implements ChangeListener {
     /**
      * An entry may take at most the ring's capacity divided by this. A larger one leaves a hole.
      */
-    private static final int ENTRY_SHARE = 4;
+    private static final int ENTRY_SIZE_DIVISOR = 4;
 
     /**
      * The size in the header of a hole. It says that changes are missing up to the header's moment.
@@ -67,30 +70,33 @@ public final class Journal implements ChangeListener {
     private final byte[] revisionKey =
             RevisionKey.encode(/* main= */ 0, /* sub= */ 0, /* tombstone= */ true);
     private final MemorySegment revisionKeyMemory = MemorySegment.ofArray(revisionKey);
-    private final Revisions measure = this::measureRevision;
-    private final Revisions append = this::appendRevision;
+    private final Revisions revisionMeasurer = this::measureRevision;
+    private final Revisions revisionAppender = this::appendRevision;
     private long entryBytes;
 
     // Guarded by this.
     private final RingBuffer ring;
-    private final ByteBuffer header = ByteBuffer.allocate(RecordFormat.ENTRY_BYTES);
+    private final ByteBuffer header = ByteBuffer.allocate(RecordFormat.ENTRY_HEADER_BYTES);
     private final MemorySegment headerMemory = MemorySegment.ofArray(header.array());
-    private Backend followedBackend;
+    private Backend observedBackend;
     private long oldestPosition;
     private long newestPosition = -1;
     private long lastHolePosition = -1;
 
     /**
-     * The position of a recent entry. It moves to the newest entry whenever a quarter of {@link
-     * #savedBytes} has been added since.
+     * The <em>tail</em> is the latest entries, which are saved for a restart. It will next begin at
+     * this position. Whenever the newest entry is a quarter of {@link #savedBytesMax} ahead, this
+     * position moves there.
      */
-    private long newerMark;
+    private long nextTailStart;
 
-    /** The previous value of {@link #newerMark}. The {@link #tail} begins here. */
-    private long olderMark;
+    /**
+     * The position at which the {@link #tail} begins: the previous value of {@link #nextTailStart}.
+     */
+    private long tailStart;
 
     /** The place after the last entry that {@link #trim} has dropped. */
-    private @Nullable Place trimmed;
+    private @Nullable Place afterLastTrimmed;
 
     private volatile Runnable beforeCheckpoint = () -> {};
     private volatile Runnable afterEntry = () -> {};
@@ -110,14 +116,14 @@ public final class Journal implements ChangeListener {
         this.store = store;
         this.clock = clock;
         this.ring = ring;
-        this.followedBackend = backend.get();
-        followedBackend.onChange(this);
+        this.observedBackend = backend.get();
+        observedBackend.onChange(this);
     }
 
     /** Returns an applier that also records each entry. */
-    public ApplyLoop.EntryApplier around(ApplyLoop.EntryApplier applier) {
+    public ApplyLoop.EntryApplier recordingApplier(ApplyLoop.EntryApplier applier) {
         return (data, offset, length, isNewer) -> {
-            Backend current = followCurrentBackend();
+            Backend current = observeCurrentBackend();
             long revisionBefore = store.currentRevision();
             // Take the time before the entry is applied. On the leader, it then lies between the
             // client's request and the response.
@@ -134,21 +140,21 @@ public final class Journal implements ChangeListener {
      * Returns the current database. If a leader's snapshot has replaced it, this listens to the new
      * one, and records a hole for the skipped changes.
      */
-    private synchronized Backend followCurrentBackend() {
-        if (isReplaced()) {
-            followedBackend = backend.get();
-            followedBackend.onChange(this);
+    private synchronized Backend observeCurrentBackend() {
+        if (isBackendReplaced()) {
+            observedBackend = backend.get();
+            observedBackend.onChange(this);
             rows.clear();
             beginEntry(
                     HOLE, /* index= */ 0, /* checksum= */ 0, /* revision= */ 0, clock.wallMillis());
         }
-        return followedBackend;
+        return observedBackend;
     }
 
     /** Whether a leader's snapshot has replaced the database since the last entry. */
     @SuppressWarnings("ReferenceEquality")
-    private boolean isReplaced() {
-        return backend.get() != followedBackend;
+    private boolean isBackendReplaced() {
+        return backend.get() != observedBackend;
     }
 
     /**
@@ -184,22 +190,22 @@ public final class Journal implements ChangeListener {
      */
     private synchronized void record(Backend from, long revisionBefore, int checksum, long millis) {
         long revision = store.currentRevision();
-        entryBytes = RecordFormat.ENTRY_BYTES;
+        entryBytes = RecordFormat.ENTRY_HEADER_BYTES;
         for (int i = 0; i < rows.size(); i++) {
             Row row = rows.get(i);
             entryBytes +=
-                    RecordFormat.ROW_BYTES
+                    RecordFormat.ROW_HEADER_BYTES
                             + row.key.length
                             + (row.value == null ? 0 : row.value.length);
         }
         for (long main = revisionBefore + 1; main <= revision; main++) {
-            from.visitRevision(main, measure);
+            from.visitRevision(main, revisionMeasurer);
         }
-        boolean fits = entryBytes <= ring.capacity() / ENTRY_SHARE;
+        boolean fits = entryBytes <= ring.capacity() / ENTRY_SIZE_DIVISOR;
         beginEntry(
                 fits ? (int) entryBytes : HOLE, from.applyingIndex(), checksum, revision, millis);
         for (long main = revisionBefore + 1; fits && main <= revision; main++) {
-            from.visitRevision(main, append);
+            from.visitRevision(main, revisionAppender);
         }
         for (int i = 0; fits && i < rows.size(); i++) {
             appendRow(rows.get(i));
@@ -209,15 +215,15 @@ public final class Journal implements ChangeListener {
 
     private void measureRevision(
             long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
-        entryBytes += RecordFormat.ROW_BYTES + keyBytes(tombstone) + length;
+        entryBytes += RecordFormat.ROW_HEADER_BYTES + keyBytes(tombstone) + length;
     }
 
     private void appendRevision(
             long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
-        RecordFormat.putRow(header.clear(), SchemaBucket.KEY, keyBytes(tombstone), length);
-        ring.append(headerMemory, 0, RecordFormat.ROW_BYTES);
-        // The buffer always ends with the mark of a tombstone. For a put, the shorter length leaves
-        // it out.
+        RecordFormat.putRowHeader(header.clear(), SchemaBucket.KEY, keyBytes(tombstone), length);
+        ring.append(headerMemory, 0, RecordFormat.ROW_HEADER_BYTES);
+        // revisionKey always ends with the mark of a tombstone. For a put, the shorter length
+        // leaves the mark out.
         RevisionKey.write(revisionKey, main, sub);
         ring.append(revisionKeyMemory, 0, keyBytes(tombstone));
         ring.append(memory, at, length);
@@ -230,29 +236,29 @@ public final class Journal implements ChangeListener {
     private void appendRow(Row row) {
         byte[] value = row.value;
         int valueBytes = value == null ? RecordFormat.DELETED : value.length;
-        RecordFormat.putRow(header.clear(), row.bucket, row.key.length, valueBytes);
-        ring.append(headerMemory, 0, RecordFormat.ROW_BYTES);
+        RecordFormat.putRowHeader(header.clear(), row.bucket, row.key.length, valueBytes);
+        ring.append(headerMemory, 0, RecordFormat.ROW_HEADER_BYTES);
         ring.append(MemorySegment.ofArray(row.key), 0, row.key.length);
         if (value != null) {
             ring.append(MemorySegment.ofArray(value), 0, value.length);
         }
     }
 
-    /** Makes room for an entry and writes its start. */
+    /** Makes room for an entry and writes its header. */
     private void beginEntry(int size, long index, int checksum, long revision, long millis) {
-        while (ring.end() + Math.max(size, RecordFormat.ENTRY_BYTES) - oldestPosition
+        while (ring.end() + Math.max(size, RecordFormat.ENTRY_HEADER_BYTES) - oldestPosition
                 > ring.capacity()) {
             oldestPosition = loadHeaderAndSkip(oldestPosition);
         }
         ring.release(oldestPosition);
         newestPosition = ring.end();
         lastHolePosition = size == HOLE ? newestPosition : lastHolePosition;
-        if (newestPosition - newerMark >= ring.savedBytes() / ENTRY_SHARE) {
-            olderMark = newerMark;
-            newerMark = newestPosition;
+        if (newestPosition - nextTailStart >= ring.savedBytesMax() / ENTRY_SIZE_DIVISOR) {
+            tailStart = nextTailStart;
+            nextTailStart = newestPosition;
         }
-        RecordFormat.putEntry(header.clear(), size, index, checksum, revision, millis);
-        ring.append(headerMemory, 0, RecordFormat.ENTRY_BYTES);
+        RecordFormat.putEntryHeader(header.clear(), size, index, checksum, revision, millis);
+        ring.append(headerMemory, 0, RecordFormat.ENTRY_HEADER_BYTES);
     }
 
     /**
@@ -262,8 +268,8 @@ public final class Journal implements ChangeListener {
      * @param content all its rows; null if they are lost
      */
     synchronized void restore(Moment moment, @Nullable Chunk content) {
-        int size = content == null ? HOLE : RecordFormat.ENTRY_BYTES + content.length();
-        boolean fits = size <= ring.capacity() / ENTRY_SHARE;
+        int size = content == null ? HOLE : RecordFormat.ENTRY_HEADER_BYTES + content.length();
+        boolean fits = size <= ring.capacity() / ENTRY_SIZE_DIVISOR;
         beginEntry(
                 fits ? size : HOLE,
                 moment.index(),
@@ -277,10 +283,10 @@ public final class Journal implements ChangeListener {
 
     synchronized void clear() {
         oldestPosition = ring.end();
-        olderMark = oldestPosition;
-        newerMark = oldestPosition;
+        tailStart = oldestPosition;
+        nextTailStart = oldestPosition;
         newestPosition = -1;
-        trimmed = null;
+        afterLastTrimmed = null;
         ring.release(oldestPosition);
     }
 
@@ -289,7 +295,8 @@ public final class Journal implements ChangeListener {
     }
 
     /**
-     * Drops the oldest entries until at most so many bytes are left, and returns the freed bytes.
+     * Drops the oldest entries until at most {@code keptBytes} are left, and returns the freed
+     * bytes.
      *
      * @param beforeMillis only entries from before this time are dropped
      */
@@ -300,7 +307,7 @@ public final class Journal implements ChangeListener {
             if (next.moment().millis() >= beforeMillis) {
                 break;
             }
-            trimmed = next;
+            afterLastTrimmed = next;
             oldestPosition = next.position();
         }
         ring.release(oldestPosition);
@@ -309,7 +316,7 @@ public final class Journal implements ChangeListener {
 
     /**
      * The range of positions of the latest entries, which {@link JournalFile} saves. It has at
-     * least a quarter of {@link Journal#savedBytes}, once the journal has that much.
+     * least a quarter of {@link Journal#savedBytesMax}, once the journal has that much.
      *
      * @param index the journal has all entries up to this one
      */
@@ -317,7 +324,7 @@ public final class Journal implements ChangeListener {
 
     synchronized Tail tail() {
         return new Tail(
-                Math.max(olderMark, oldestPosition), ring.end(), followedBackend.consistentIndex());
+                Math.max(tailStart, oldestPosition), ring.end(), observedBackend.consistentIndex());
     }
 
     /**
@@ -334,19 +341,19 @@ public final class Journal implements ChangeListener {
     /**
      * How many of the latest bytes the journal will probably keep, whatever other journals need.
      */
-    long likelyBytes() {
-        return ring.likelyBytes();
+    long expectedCapacity() {
+        return ring.expectedCapacity();
     }
 
     /** How many of the latest bytes {@link JournalFile} should carry over a restart. */
-    long savedBytes() {
-        return ring.savedBytes();
+    long savedBytesMax() {
+        return ring.savedBytesMax();
     }
 
     /** Reads the start of an entry into {@link #header}. Returns the position of the next one. */
     private long loadHeaderAndSkip(long position) {
-        ring.read(position, headerMemory, RecordFormat.ENTRY_BYTES);
-        return position + Math.max(header.getInt(0), RecordFormat.ENTRY_BYTES);
+        ring.read(position, headerMemory, RecordFormat.ENTRY_HEADER_BYTES);
+        return position + Math.max(header.getInt(0), RecordFormat.ENTRY_HEADER_BYTES);
     }
 
     private Place placeAfter(long position) {
@@ -355,7 +362,7 @@ public final class Journal implements ChangeListener {
     }
 
     private @Nullable Place afterNewest() {
-        return newestPosition < oldestPosition ? trimmed : placeAfter(newestPosition);
+        return newestPosition < oldestPosition ? afterLastTrimmed : placeAfter(newestPosition);
     }
 
     /**
@@ -363,7 +370,7 @@ public final class Journal implements ChangeListener {
      * entry has been applied to that database yet.
      */
     synchronized @Nullable Place end() {
-        Place end = isReplaced() ? null : afterNewest();
+        Place end = isBackendReplaced() ? null : afterNewest();
         return end == null || end.moment().index() == 0 ? null : end;
     }
 
@@ -392,9 +399,9 @@ public final class Journal implements ChangeListener {
         if (last == null || last.moment().index() < wanted.index()) {
             return null;
         }
-        if (trimmed != null
-                && trimmed.position() == oldestPosition
-                && trimmed.moment().isSameEntry(wanted)) {
+        if (afterLastTrimmed != null
+                && afterLastTrimmed.position() == oldestPosition
+                && afterLastTrimmed.moment().isSameEntry(wanted)) {
             return new Place(wanted, oldestPosition);
         }
         for (long at = oldestPosition; at < ring.end(); ) {
@@ -417,46 +424,48 @@ public final class Journal implements ChangeListener {
     }
 
     /** Whether the entries after a place should be read now, because more may overwrite them. */
-    boolean isFilling(Place place, int batchBytes) {
-        return bytesAfter(place) >= Math.min(batchBytes, ring.capacity() / ENTRY_SHARE);
+    boolean needsEarlyUpload(Place place, int batchBytes) {
+        return bytesAfter(place) >= Math.min(batchBytes, ring.capacity() / ENTRY_SIZE_DIVISOR);
     }
 
     /**
      * Reads the entries after a place. There must be at least one.
      *
-     * @param bytes how many bytes to read at most. That many bytes must end at the end of an entry
+     * @param bytesMax how many bytes to read at most; this limit must fall on a boundary between
+     *     entries
      * @param buffer receives as many entries as fit. If even the first one does not fit, a new
      *     array is used instead
      * @return null if the next change is not in the journal
      */
-    @Nullable Batch read(Place from, long bytes, byte[] buffer) {
-        int firstBytes;
+    @Nullable Batch read(Place from, long bytesMax, byte[] buffer) {
+        int firstEntryBytes;
         synchronized (this) {
             if (from.position() < oldestPosition) {
                 return null;
             }
             loadHeaderAndSkip(from.position());
-            firstBytes = header.getInt(0);
+            firstEntryBytes = header.getInt(0);
         }
-        if (firstBytes == HOLE) {
+        if (firstEntryBytes == HOLE) {
             return null;
         }
-        byte[] target = firstBytes > buffer.length ? new byte[firstBytes] : buffer;
-        int length = (int) Math.min(bytes, target.length);
+        byte[] target = firstEntryBytes > buffer.length ? new byte[firstEntryBytes] : buffer;
+        int length = (int) Math.min(bytesMax, target.length);
         if (!copy(from.position(), target, length)) {
             return null;
         }
         ByteBuffer content = ByteBuffer.wrap(target);
-        int last = 0;
-        int end = firstBytes;
-        while (length - end >= RecordFormat.ENTRY_BYTES
+        int lastEntryStart = 0;
+        int end = firstEntryBytes;
+        // Take whole entries up to the first hole. Each header begins with the entry's size.
+        while (length - end >= RecordFormat.ENTRY_HEADER_BYTES
                 && content.getInt(end) != HOLE
                 && content.getInt(end) <= length - end) {
-            last = end;
+            lastEntryStart = end;
             end += content.getInt(end);
         }
         return new Batch(
                 new Chunk(target, end),
-                new Place(RecordFormat.moment(content, last), from.position() + end));
+                new Place(RecordFormat.moment(content, lastEntryStart), from.position() + end));
     }
 }

@@ -20,20 +20,22 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Saves the backup's {@link Journal} in a file, and loads it after a restart. A restart only
- * replays the entries after the database's checkpoint, so before each checkpoint, this saves an
- * <em>outline</em> of each of the latest entries. An outline leaves out the rows of bucket {@code
- * key}, which are most of the bytes, because a start finds them in the database's history. The file
- * is a series of blocks:
+ * Saves the backup's {@link Journal} in a file, and loads it after a restart. A restart replays
+ * only the entries after the database's checkpoint, so the journal would lack the earlier ones.
+ *
+ * <p>Before each checkpoint, this class saves an <em>outline</em> of each recent entry: the entry
+ * without its rows of bucket {@code key}. Those rows are most of the bytes, and a start can find
+ * them in the database. The file is a series of blocks:
  *
  * <pre>
  *   block   size of the rest (4)  CRC-32C of the rest (4)  index (8)  outlines
  *   outline size of the rows left out, or -1 for a hole (4)  the entry without those rows
  * </pre>
  *
- * <p>A <em>hole</em> is an entry whose changes the journal lacks. The index says up to where the
- * file is complete; it is 0 if more blocks must follow. Nothing depends on the file but the backup,
- * which begins a new history without it. So no error in here ends the member.
+ * <p>A <em>hole</em> is an entry whose changes the journal lacks. A block's index is the log index
+ * up to which the file is complete, or 0 if more blocks must follow. Only the backup needs this
+ * file, and it begins a new history if the file is lost. So an error in this class never stops the
+ * member.
  */
 public final class JournalFile implements AutoCloseable {
     private static final String NAME = "backup-journal";
@@ -50,8 +52,9 @@ public final class JournalFile implements AutoCloseable {
     private final Path path;
     private final Log log;
 
-    // Guarded by this. The block is being written, and the window has a copy of the journal's bytes
-    // from windowStart on. Both only exist during a save, since each keyspace has such a file.
+    // Guarded by this. "block" collects the next block of the file. "window" is a copy of the
+    // journal's bytes from windowStart on. Both are only allocated during a save, because each
+    // keyspace has its own JournalFile.
     private ByteBuffer block = NO_BUFFER;
     private ByteBuffer window = NO_BUFFER;
     private long windowStart;
@@ -92,8 +95,8 @@ public final class JournalFile implements AutoCloseable {
     }
 
     /**
-     * Loads the file, and returns whether it reaches the database's last entry. It may not, if
-     * another program has used the database since.
+     * Loads the file, and returns whether it reaches the database's last entry. It ends earlier if
+     * another program has written to the database since.
      */
     private boolean load(Backend backend, long revision) throws IOException {
         long index = backend.consistentIndex();
@@ -111,8 +114,8 @@ public final class JournalFile implements AutoCloseable {
                     Moment moment = RecordFormat.moment(in, start);
                     ByteBuffer otherRows =
                             in.slice(
-                                    start + RecordFormat.ENTRY_BYTES,
-                                    size - RecordFormat.ENTRY_BYTES);
+                                    start + RecordFormat.ENTRY_HEADER_BYTES,
+                                    size - RecordFormat.ENTRY_HEADER_BYTES);
                     in.position(start + size);
                     if (moment.index() <= index) {
                         journal.restore(
@@ -172,7 +175,7 @@ public final class JournalFile implements AutoCloseable {
             // Otherwise replace the file.
             if (before != null
                     && before.to() >= tail.from()
-                    && tail.to() - before.from() <= journal.savedBytes()) {
+                    && tail.to() - before.from() <= journal.savedBytesMax()) {
                 write(path, before.to(), tail);
                 saved = new Journal.Tail(before.from(), tail.to(), tail.index());
             } else {
@@ -224,24 +227,32 @@ public final class JournalFile implements AutoCloseable {
      * position of the next entry.
      */
     private long addOutline(long position, long to) throws IOException {
-        int start = moveWindowTo(position, RecordFormat.ENTRY_BYTES, to);
+        int start = moveWindowTo(position, RecordFormat.ENTRY_HEADER_BYTES, to);
         int size = window.getInt(start);
         Moment moment = RecordFormat.moment(window, start);
-        long end = position + Math.max(size, RecordFormat.ENTRY_BYTES);
-        long at = position + RecordFormat.ENTRY_BYTES;
-        // Skip the rows of bucket "key", which come first. For any other row, the size is 0.
+        long end = position + Math.max(size, RecordFormat.ENTRY_HEADER_BYTES);
+        long at = position + RecordFormat.ENTRY_HEADER_BYTES;
+        // Skip the rows of bucket "key", which come first. revisionBytes() returns the size of such
+        // a row, and 0 for any other row.
         for (int rowBytes = -1; rowBytes != 0 && at < end; at += rowBytes) {
             rowBytes =
                     RecordFormat.revisionBytes(
-                            window, moveWindowTo(at, RecordFormat.ROW_BYTES, to));
+                            window, moveWindowTo(at, RecordFormat.ROW_HEADER_BYTES, to));
         }
-        int kept = RecordFormat.ENTRY_BYTES + (int) (end - at);
-        if (block.remaining() < Integer.BYTES + kept) {
-            block = ByteBuffer.allocate(block.position() + Integer.BYTES + kept).put(block.flip());
+        int keptBytes = RecordFormat.ENTRY_HEADER_BYTES + (int) (end - at);
+        if (block.remaining() < Integer.BYTES + keptBytes) {
+            block =
+                    ByteBuffer.allocate(block.position() + Integer.BYTES + keptBytes)
+                            .put(block.flip());
         }
-        block.putInt(size == Journal.HOLE ? Journal.HOLE : size - kept);
-        RecordFormat.putEntry(
-                block, kept, moment.index(), moment.checksum(), moment.revision(), moment.millis());
+        block.putInt(size == Journal.HOLE ? Journal.HOLE : size - keptBytes);
+        RecordFormat.putEntryHeader(
+                block,
+                keptBytes,
+                moment.index(),
+                moment.checksum(),
+                moment.revision(),
+                moment.millis());
         while (at < end) {
             int length = (int) Math.min(end - at, window.capacity());
             block.put(window.array(), moveWindowTo(at, length, to), length);

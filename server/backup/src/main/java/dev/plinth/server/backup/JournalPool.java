@@ -28,23 +28,23 @@ final class JournalPool implements AutoCloseable {
     private static final int SLAB_PAGES = 64;
 
     /**
-     * The age at which an entry counts as old. A leader has uploaded it by then, unless the target
-     * fails.
+     * The age at which an entry counts as old. A leader has uploaded it by then, unless the
+     * backup's target is failing.
      */
     private static final long OLD_MILLIS = 30_000;
 
     /**
-     * The most of a keyspace's journal that is kept over a restart. A start has to read that much
-     * from the keyspace's database.
+     * The maximum size of the part of a journal that is saved for the next start. That start has to
+     * read it from the keyspace's database.
      */
     private static final long SAVED_BYTES_MAX = 2 << 20;
 
-    private record Holder(Journal journal, long bytes) {}
+    private record JournalUsage(Journal journal, long bytes) {}
 
     private final long budgetBytes;
     private final Clock clock;
     private final Set<Journal> journals = ConcurrentHashMap.newKeySet();
-    private final ReentrantLock balancing = new ReentrantLock();
+    private final ReentrantLock trimLock = new ReentrantLock();
     private final AtomicLong usedPages = new AtomicLong();
 
     // Guarded by this.
@@ -57,8 +57,8 @@ final class JournalPool implements AutoCloseable {
     }
 
     /**
-     * Creates a keyspace's journal. Call {@link #balance} after each entry, and {@link #remove}
-     * after the last one.
+     * Creates a keyspace's journal. Call {@link #enforceBudget} after each entry, and {@link
+     * #remove} after the last one.
      */
     Journal add(Supplier<Backend> backend, KeyValueStore store) {
         Journal journal = new Journal(backend, store, clock, new PagedRing());
@@ -75,18 +75,18 @@ final class JournalPool implements AutoCloseable {
         return usedPages.get() * PAGE_BYTES;
     }
 
-    private long assuredBytes() {
+    private long assuredBytesPerJournal() {
         return budgetBytes / (2L * Math.max(1, journals.size()));
     }
 
     /** Makes room if necessary. The caller must not hold the lock of a journal. */
-    void balance() {
+    void enforceBudget() {
         // The first and the last page of each journal are only partly used.
-        if (usedBytes() > budgetBytes + 2L * PAGE_BYTES * journals.size() && balancing.tryLock()) {
+        if (usedBytes() > budgetBytes + 2L * PAGE_BYTES * journals.size() && trimLock.tryLock()) {
             try {
                 makeRoom();
             } finally {
-                balancing.unlock();
+                trimLock.unlock();
             }
         }
     }
@@ -95,33 +95,36 @@ final class JournalPool implements AutoCloseable {
         // Aim a little below the budget, so that the next entry does not need this again.
         long wantedBytes = budgetBytes - budgetBytes / 16;
         long excess = journals.stream().mapToLong(Journal::heldBytes).sum() - wantedBytes;
-        long oldMillis = clock.wallMillis() - OLD_MILLIS;
-        for (Holder holder : smallestFirst().reversed()) {
+        long oldBeforeMillis = clock.wallMillis() - OLD_MILLIS;
+        // First drop only old entries, beginning with the largest journal.
+        for (JournalUsage usage : smallestFirst().reversed()) {
             if (excess > 0) {
                 excess -=
-                        holder.journal()
-                                .trim(Math.max(assuredBytes(), holder.bytes() - excess), oldMillis);
+                        usage.journal()
+                                .trim(
+                                        Math.max(assuredBytesPerJournal(), usage.bytes() - excess),
+                                        oldBeforeMillis);
             }
         }
         if (excess <= 0) {
             return;
         }
-        // Old entries were not enough. Each journal now keeps at most an equal part of what the
-        // smaller ones leave.
-        List<Holder> holders = smallestFirst();
+        // Dropping old entries was not enough. So divide the budget equally. What a small journal
+        // does not need goes to the larger ones.
+        List<JournalUsage> usages = smallestFirst();
         long leftBytes = wantedBytes;
-        for (int i = 0; i < holders.size(); i++) {
-            Holder holder = holders.get(i);
-            long partBytes = leftBytes / (holders.size() - i);
-            var _ = holder.journal().trim(partBytes, /* beforeMillis= */ Long.MAX_VALUE);
-            leftBytes -= Math.min(partBytes, holder.bytes());
+        for (int i = 0; i < usages.size(); i++) {
+            JournalUsage usage = usages.get(i);
+            long partBytes = leftBytes / (usages.size() - i);
+            var _ = usage.journal().trim(partBytes, /* beforeMillis= */ Long.MAX_VALUE);
+            leftBytes -= Math.min(partBytes, usage.bytes());
         }
     }
 
-    private List<Holder> smallestFirst() {
+    private List<JournalUsage> smallestFirst() {
         return journals.stream()
-                .map(journal -> new Holder(journal, journal.heldBytes()))
-                .sorted(Comparator.comparingLong(Holder::bytes))
+                .map(journal -> new JournalUsage(journal, journal.heldBytes()))
+                .sorted(Comparator.comparingLong(JournalUsage::bytes))
                 .toList();
     }
 
@@ -148,8 +151,8 @@ final class JournalPool implements AutoCloseable {
     }
 
     /**
-     * A ring buffer of pages from the pool. It reads under its lock, because a page that it gives
-     * back goes to another keyspace.
+     * A ring buffer of pages from the pool. Reads hold its lock too, because a page that is
+     * released during a read could be reused by another keyspace.
      */
     private final class PagedRing implements RingBuffer {
         /**
@@ -168,12 +171,12 @@ final class JournalPool implements AutoCloseable {
         }
 
         @Override
-        public synchronized long likelyBytes() {
-            return Math.max(assuredBytes(), (nextPage - firstPage) * PAGE_BYTES);
+        public synchronized long expectedCapacity() {
+            return Math.max(assuredBytesPerJournal(), (nextPage - firstPage) * PAGE_BYTES);
         }
 
         @Override
-        public long savedBytes() {
+        public long savedBytesMax() {
             return Math.min(budgetBytes, SAVED_BYTES_MAX);
         }
 
@@ -215,6 +218,7 @@ final class JournalPool implements AutoCloseable {
         @Override
         public synchronized void read(long position, MemorySegment target, long length) {
             if (position < firstPage * PAGE_BYTES || position + length > nextPage * PAGE_BYTES) {
+                // These bytes are no longer held. The target stays unchanged.
                 return;
             }
             for (long done = 0; done < length; ) {

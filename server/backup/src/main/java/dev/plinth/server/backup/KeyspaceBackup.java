@@ -13,15 +13,18 @@ import java.util.function.LongSupplier;
  * a day. Any thread.
  */
 final class KeyspaceBackup {
-    private static final long FAULT_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long PAUSE_AFTER_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final Backup backup;
     private final BackupContext context;
     private final BackupProgress progress;
     private final BackupStepRunner uploads;
     private final BackupStepRunner maintenance;
-    private final AtomicBoolean isAnnouncementNew = new AtomicBoolean();
-    private final CompletableFuture<Void> flushed = new CompletableFuture<>();
+
+    /** Whether the next upload step must still pass {@link #announced} on to the backup. */
+    private final AtomicBoolean isAnnouncementPending = new AtomicBoolean();
+
+    private final CompletableFuture<Void> lastUploadEnded = new CompletableFuture<>();
     private volatile boolean isAnnounced;
     private volatile boolean isStopping;
 
@@ -29,17 +32,17 @@ final class KeyspaceBackup {
             Backup backup,
             Executor uploadThreads,
             Executor maintenanceThreads,
-            BackupStepRunner.Alarms alarms) {
+            BackupStepRunner.Timers timers) {
         this.backup = backup;
         this.context = backup.context();
         this.progress = context.progress();
         this.uploads =
                 new BackupStepRunner(
-                        uploadThreads, alarms, () -> runAndLogFailure(this::uploadStep));
+                        uploadThreads, timers, () -> runAndLogFailure(this::uploadStep));
         this.maintenance =
                 new BackupStepRunner(
-                        maintenanceThreads, alarms, () -> runAndLogFailure(this::maintenanceStep));
-        backup.onHurry(() -> {
+                        maintenanceThreads, timers, () -> runAndLogFailure(this::maintenanceStep));
+        backup.setThreadWaker(() -> {
             uploads.wake();
             maintenance.wake();
         });
@@ -51,7 +54,7 @@ final class KeyspaceBackup {
 
     /** Allows uploads. Call this once the replica has started and announced itself. */
     void announced() {
-        isAnnouncementNew.set(true);
+        isAnnouncementPending.set(true);
         isAnnounced = true;
         uploads.wake();
     }
@@ -69,7 +72,7 @@ final class KeyspaceBackup {
     }
 
     /** Call this after each entry. It does not block. */
-    void applied() {
+    void onEntryApplied() {
         WriterSession session = progress.session;
         if (session == null) {
             return;
@@ -78,7 +81,8 @@ final class KeyspaceBackup {
         if (progress.waitingSinceNanos == BackupProgress.NEVER) {
             progress.waitingSinceNanos = context.clock().monotonicNanos();
         }
-        if (context.journal().isFilling(session.uploaded, context.schedule().objectBytes())) {
+        if (context.journal()
+                .needsEarlyUpload(session.uploadedUpTo, context.schedule().objectBytes())) {
             uploads.wake();
         } else {
             uploads.wakeUnlessScheduled();
@@ -93,7 +97,7 @@ final class KeyspaceBackup {
                 context.metrics().failures.increment();
                 context.log().error("a step of the backup has failed", e);
             }
-            return FAULT_PAUSE_NANOS;
+            return PAUSE_AFTER_FAILURE_NANOS;
         }
     }
 
@@ -101,52 +105,52 @@ final class KeyspaceBackup {
     private long uploadStep() {
         if (isStopping) {
             backup.stop();
-            flushed.complete(null);
+            lastUploadEnded.complete(null);
             return BackupProgress.NEVER;
         }
-        if (isAnnouncementNew.getAndSet(false)) {
-            backup.announced();
+        if (isAnnouncementPending.getAndSet(false)) {
+            backup.onMemberAnnounced();
         }
         WriterSession before = progress.session;
-        boolean hasWorked = backup.upload();
-        if (hasWorked || !Objects.equals(before, progress.session)) {
+        boolean didWork = backup.upload();
+        if (didWork || !Objects.equals(before, progress.session)) {
             maintenance.wake();
         }
-        long pauseNanos = backup.pauseUploads();
-        return hasWorked ? 0 : pauseNanos;
+        long pauseNanos = backup.endUploadStep();
+        return didWork ? 0 : pauseNanos;
     }
 
     /** Does one step of the maintenance, and returns the nanoseconds until the next one. */
     private long maintenanceStep() {
-        boolean hasWorked = backup.keepUp();
+        boolean didWork = backup.maintain();
         WriterSession session = progress.session;
-        if (hasWorked
+        if (didWork
                 || (session != null
-                        && (session.isLost
-                                || progress.wantedUpload.get()
-                                        > session.uploaded.moment().index()))) {
+                        && (session.isSegmentLost
+                                || progress.wantedUploadIndex.get()
+                                        > session.uploadedUpTo.moment().index()))) {
             uploads.wake();
         }
-        long pauseNanos = backup.pauseMaintenance();
-        return hasWorked ? 0 : pauseNanos;
+        long pauseNanos = backup.endMaintenanceStep();
+        return didWork ? 0 : pauseNanos;
     }
 
     /** Uploads the last changes. The result completes when no step uses the replica any more. */
     CompletableFuture<Void> stop() {
         isStopping = true;
         WriterSession session = progress.session;
-        if (session == null || context.journal().bytesAfter(session.uploaded) == 0) {
-            flushed.complete(null);
+        if (session == null || context.journal().bytesAfter(session.uploadedUpTo) == 0) {
+            lastUploadEnded.complete(null);
         } else {
             uploads.wake();
         }
         return CompletableFuture.allOf(
                 maintenance.close().thenRun(backup::stopMaintenance),
-                flushed.thenCompose(_ -> uploads.close()));
+                lastUploadEnded.thenCompose(_ -> uploads.close()));
     }
 
     /** Stops waiting for the upload of the last changes. Call this after {@link #stop}. */
     void abandon() {
-        flushed.complete(null);
+        lastUploadEnded.complete(null);
     }
 }

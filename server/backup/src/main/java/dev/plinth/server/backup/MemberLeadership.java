@@ -15,7 +15,10 @@ import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 
-/** Implements {@link BackupLeadership} for a running member. */
+/**
+ * Gives the backup what it needs from a running member: whether it leads, whether its data may be
+ * corrupt, and ways to wait until its store is up to date.
+ */
 public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmStore alarms)
         implements BackupLeadership {
     @Override
@@ -29,7 +32,7 @@ public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmSto
     }
 
     @Override
-    public String cluster() {
+    public String clusterId() {
         return MemberIds.text(member.clusterId());
     }
 
@@ -39,13 +42,14 @@ public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmSto
     }
 
     @Override
-    public boolean isSuspect() {
-        return alarms.suspects(member.memberId());
+    public boolean mayHaveCorruptData() {
+        return alarms.mayBeCorrupt(member.memberId());
     }
 
     /**
-     * Proposes a request for the list of alarms, because that changes nothing, needs no permission,
-     * and works during an alarm.
+     * Proposes an entry without effect, and completes once this member has applied it, and so all
+     * earlier entries too. The entry is a request for the list of alarms, because that needs no
+     * permission and works during an alarm.
      */
     @Override
     public CompletableFuture<Void> catchUp() {

@@ -10,12 +10,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletes the objects that {@link Expiry} finds expired, after each copy and once an hour. It takes
- * small steps, so that checks go on meanwhile. One thread uses it, for one {@link WriterSession}.
+ * Deletes the backup's objects that {@link Expiry} finds expired, after each full copy and once an
+ * hour. It takes small steps, so that its thread can check the backup in between. One thread uses
+ * it, for one {@link WriterSession}.
  */
 final class Retention {
-    /** The time between two runs, in heartbeat intervals, which last a minute each. */
-    private static final int PERIOD_BEATS = 60;
+    /**
+     * The time between two runs, in intervals of the backup's heartbeat, which last a minute each.
+     */
+    private static final int PERIOD_HEARTBEATS = 60;
 
     private static final int DELETIONS_PER_STEP = 100;
 
@@ -24,7 +27,7 @@ final class Retention {
     private final BackupContext context;
     private Deque<Expiry.Names> plan = new ArrayDeque<>();
     private boolean isDue = true;
-    private long plannedNanos;
+    private long lastPlanNanos;
 
     Retention(WriterSession session, Archive archive, BackupContext context) {
         this.session = session;
@@ -34,7 +37,7 @@ final class Retention {
 
     /** The time between two runs. */
     static long periodNanos(BackupSchedule.Pace pace) {
-        return PERIOD_BEATS * pace.heartbeatNanos();
+        return PERIOD_HEARTBEATS * pace.heartbeatNanos();
     }
 
     /** Makes another run follow the current one. */
@@ -45,27 +48,29 @@ final class Retention {
     /**
      * Does one step, if one is due. Returns whether it did.
      *
-     * @param running the full copy in progress, whose objects must stay; null if there is none
+     * @param copyInProgress the full copy in progress, whose objects must stay; null if there is
+     *     none
      */
-    boolean doWork(@Nullable CopyDraft running) throws IOException {
-        WriterSession.Proof proof = session.proof;
+    boolean doWork(@Nullable CopyDraft copyInProgress) throws IOException {
+        WriterSession.CheckResult lastCheck = session.lastCheck;
         if (plan.isEmpty()) {
-            if (proof == null
-                    || !(isDue || context.hasPassed(periodNanos(context.pace()), plannedNanos))) {
+            if (lastCheck == null
+                    || !(isDue || context.hasPassed(periodNanos(context.pace()), lastPlanNanos))) {
                 return false;
             }
             plan =
                     new ArrayDeque<>(
-                            new Expiry(session, archive, context).plan(proof.copy(), running));
-            plannedNanos = context.clock().monotonicNanos();
+                            new Expiry(session, archive, context)
+                                    .plan(lastCheck.copy(), copyInProgress));
+            lastPlanNanos = context.clock().monotonicNanos();
             isDue = false;
         }
         try {
             deleteSome();
             return true;
         } catch (IOException | RuntimeException e) {
-            // Drop the rest of the plan, because an object that was not deleted may need the ones
-            // after it.
+            // Drop the rest of the plan, because the object that could not be deleted may depend on
+            // objects that come later in the plan.
             plan.clear();
             isDue = true;
             throw e;

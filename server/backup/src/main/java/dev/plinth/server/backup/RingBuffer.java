@@ -4,7 +4,7 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * The native memory of a {@link Journal}, in which new bytes replace the oldest. A position counts
- * all bytes that were ever written. {@link Journal} says who may use it when.
+ * all bytes that were ever written. See {@link Journal} for the threading rules.
  */
 interface RingBuffer {
     long capacity();
@@ -13,12 +13,12 @@ interface RingBuffer {
      * How many of the latest bytes the ring will probably keep. For the ring of a keyspace, which
      * shares its memory with others, that can be less than its capacity.
      */
-    default long likelyBytes() {
+    default long expectedCapacity() {
         return capacity();
     }
 
-    /** How many of the latest bytes are worth carrying over a restart. */
-    default long savedBytes() {
+    /** How many of the latest bytes should at most be saved for the next start. */
+    default long savedBytesMax() {
         return capacity();
     }
 

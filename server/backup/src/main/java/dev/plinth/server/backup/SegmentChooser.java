@@ -22,35 +22,41 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A <em>history</em> is a chain of segments without a gap, and each segment has a <em>label</em>
  * that names the one before. The leader continues a history if its journal has the history's last
- * entry and all changes since. It adds to the last segment only if no other cluster can do the
- * same. For that, the segment must not end before the entry with which this process announced
- * itself, nor before the entry that its label names as {@code own}. Otherwise the leader begins a
- * segment that points to the last one. A restarted cluster cannot tell whether a clone of it runs
- * elsewhere. With these rules, it does not need to know.
+ * entry and all changes since.
+ *
+ * <p>A restarted cluster cannot tell whether a clone of it runs elsewhere, and two clusters must
+ * never write to one segment. So the leader appends to the last segment only if that segment
+ * already covers two log entries that no clone has. The first is the entry with which this process
+ * announced itself after its start. The second is {@link SegmentLabel#own}, an entry proposed by
+ * the leader that wrote the label. If the segment ends before either entry, the leader begins a new
+ * segment that points to it.
  */
 final class SegmentChooser {
     /** How many of the newest segments of its cluster a leader looks at. */
-    private static final int LABELLED = 8;
+    private static final int LABELLED_SEGMENTS_MAX = 8;
 
     /** How many segments without a label it looks at. Release 0.3 wrote no labels. */
-    private static final int UNLABELLED = 4;
+    private static final int UNLABELLED_SEGMENTS_MAX = 4;
 
     /**
      * What the target had before this member caught up with the log.
      *
-     * @param newest the latest segments that may be this cluster's, newest first
-     * @param number the number for a new label
+     * @param newestSegments the latest segments that may be this cluster's, newest first
+     * @param nextLabelNumber the number for a new label
      * @param term the raft term when the target was listed
      */
-    private record Look(
-            List<Segment> newest, long number, long term, CompletableFuture<Void> caughtUp) {}
+    private record TargetListing(
+            List<Segment> newestSegments,
+            long nextLabelNumber,
+            long term,
+            CompletableFuture<Void> caughtUp) {}
 
     private final Archive archive;
     private final BackupContext context;
     private volatile boolean hasSeenEncryption;
-    private @Nullable Look look;
-    private @Nullable WriterSession lost;
-    private long lostNanos;
+    private @Nullable TargetListing pendingListing;
+    private @Nullable WriterSession lostSession;
+    private long segmentLostAtNanos;
 
     SegmentChooser(Archive archive, BackupContext context) {
         this.archive = archive;
@@ -61,7 +67,7 @@ final class SegmentChooser {
      * Fails if the target has or has had an encrypted segment, but this member has no key. Any
      * thread.
      */
-    void requireKey(List<String> segments) throws IOException {
+    void requireKeyIfEncrypted(List<String> segments) throws IOException {
         // Remember this, because a directory that is empty later may be the mount point of the
         // volume with the encrypted backup.
         if (segments.stream().anyMatch(Ids::isEncrypted)) {
@@ -75,64 +81,68 @@ final class SegmentChooser {
     }
 
     /** Notes that the target no longer has the segment of a session. */
-    void lost(WriterSession ended) {
-        lost = ended;
-        lostNanos = context.clock().monotonicNanos();
+    void onSegmentLost(WriterSession ended) {
+        lostSession = ended;
+        segmentLostAtNanos = context.clock().monotonicNanos();
     }
 
     /** Drops the decision in progress, because this member no longer leads. */
     void cancel() {
-        look = null;
+        pendingListing = null;
     }
 
     /**
      * Does one step. Returns null until it has decided.
      *
-     * @param ownFromIndex the first log index that is certainly not before the entry with which
-     *     this process announced itself
+     * @param firstUniqueIndex from this log index on, this cluster's entries differ from those of
+     *     any clone that was made before this process started
      */
-    @Nullable WriterSession step(long ownFromIndex) throws IOException {
-        if (look == null) {
-            look = lookAtTarget();
+    @Nullable WriterSession step(long firstUniqueIndex) throws IOException {
+        if (pendingListing == null) {
+            pendingListing = listTarget();
         }
-        Look listed = look;
+        TargetListing listed = pendingListing;
         if (!listed.caughtUp().isDone()) {
             return null;
         }
-        look = null;
-        BackupLeadership.require(listed.caughtUp());
-        Journal.Place now = context.journal().awaitEnd();
-        return now == null || !context.member().leads() || context.member().term() != listed.term()
+        pendingListing = null;
+        BackupLeadership.await(listed.caughtUp());
+        Journal.Place journalEnd = context.journal().awaitEnd();
+        return journalEnd == null
+                        || !context.leadership().leads()
+                        || context.leadership().term() != listed.term()
                 ? null
-                : decide(listed, now, ownFromIndex);
+                : decide(listed, journalEnd, firstUniqueIndex);
     }
 
-    private Look lookAtTarget() throws IOException {
-        long term = context.member().term();
+    private TargetListing listTarget() throws IOException {
+        long term = context.leadership().term();
         List<String> names = archive.segments();
-        requireKey(names);
+        requireKeyIfEncrypted(names);
         Backup.Shared shared = context.shared();
         if (shared != null && archive.keyId().isEmpty()) {
             // A new keyspace has no segment that could show that the key is missing, so check the
             // main store's.
-            requireKey(shared.main().segments());
+            requireKeyIfEncrypted(shared.mainArchive().segments());
         }
         failIfVolumeSeemsUnmounted(names);
         List<Segment> newest = new ArrayList<>();
         int labelled = 0;
         int unlabelled = 0;
-        long number = 0;
+        long highestNumber = 0;
         for (Segment segment : new SegmentListing(archive).segments().reversed()) {
-            number = Math.max(number, segment.number());
-            if (segment.mayBeOf(context.member().cluster())
-                    && (segment.label() == null ? unlabelled++ < UNLABELLED : labelled++ < LABELLED)
+            highestNumber = Math.max(highestNumber, segment.number());
+            if (segment.mayBelongTo(context.leadership().clusterId())
+                    && (segment.label() == null
+                            ? unlabelled++ < UNLABELLED_SEGMENTS_MAX
+                            : labelled++ < LABELLED_SEGMENTS_MAX)
                     && segment.end() != null) {
                 newest.add(segment);
             }
         }
         // Catch up after the listing. Otherwise, a leader that was paused would take its
         // successor's segment for a foreign one.
-        return new Look(newest, number + 1, term, context.member().catchUp());
+        return new TargetListing(newest, highestNumber + 1, term, context.leadership().catchUp());
     }
 
     /**
@@ -140,45 +150,53 @@ final class SegmentChooser {
      * unmounted. A full copy into an empty mount point would fill the wrong disk.
      */
     private void failIfVolumeSeemsUnmounted(List<String> names) throws IOException {
-        WriterSession ended = lost;
+        WriterSession ended = lostSession;
         if (ended != null
-                && !context.hasPassed(context.pace().heartbeatNanos(), lostNanos)
+                && !context.hasPassed(context.pace().heartbeatNanos(), segmentLostAtNanos)
                 && names.stream().allMatch(ended.segment::equals)
                 && new SegmentListing(archive).segment(ended.segment).label() == null) {
-            throw new IOException(ended.absence());
+            throw new IOException(ended.missingLabelMessage());
         }
     }
 
-    private WriterSession decide(Look listed, Journal.Place now, long ownFromIndex)
+    private WriterSession decide(
+            TargetListing listed, Journal.Place journalEnd, long firstUniqueIndex)
             throws IOException {
-        Map<String, Long> seen = new HashMap<>();
-        for (Segment segment : listed.newest()) {
-            seen.put(segment.name(), segment.endIndex());
+        Map<String, Long> endIndexes = new HashMap<>();
+        for (Segment segment : listed.newestSegments()) {
+            endIndexes.put(segment.name(), segment.endIndex());
         }
-        warnOfOtherKey(listed.newest());
+        warnOfOtherKey(listed.newestSegments());
         // The sort is stable, so among those with the same end, the newest comes first.
-        List<Segment> furthest = new ArrayList<>(listed.newest());
-        furthest.sort(Comparator.comparing((Segment each) -> seen.get(each.name())).reversed());
-        for (Segment segment : furthest) {
+        List<Segment> latestEndFirst = new ArrayList<>(listed.newestSegments());
+        latestEndFirst.sort(
+                Comparator.comparing((Segment each) -> endIndexes.get(each.name())).reversed());
+        for (Segment segment : latestEndFirst) {
             Journal.Place end = endInJournal(segment);
             if (end != null) {
-                boolean mayAdd =
-                        end.moment().index() >= ownFromIndex
-                                && mayAppendTo(segment, end, listed.newest());
+                boolean mayAppend =
+                        end.moment().index() >= firstUniqueIndex
+                                && mayAppendTo(segment, end, listed.newestSegments());
                 SegmentLabel label = segment.label();
                 String history = label == null ? segment.name() : label.history();
                 logChoice("continuing the backup", history, end.moment());
-                if (mayAdd && label != null) {
+                if (mayAppend && label != null) {
                     return new WriterSession(segment.name(), label, end, listed.term());
                 }
                 // Either add a label to a segment of release 0.3, or begin a segment that continues
                 // this one.
-                String name = mayAdd ? segment.name() : newName();
-                seen.remove(name);
+                String name = mayAppend ? segment.name() : newName();
+                endIndexes.remove(name);
                 return writeLabelAndBegin(
                         listed,
                         name,
-                        label(history, listed, mayAdd ? null : segment.name(), end, now, seen),
+                        newLabel(
+                                history,
+                                listed,
+                                mayAppend ? null : segment.name(),
+                                end,
+                                journalEnd,
+                                endIndexes),
                         end);
             }
         }
@@ -187,9 +205,15 @@ final class SegmentChooser {
                 writeLabelAndBegin(
                         listed,
                         name,
-                        label(name, listed, /* parent= */ null, /* start= */ now, now, seen),
-                        now);
-        logChoice("beginning a new history of the backup", name, now.moment());
+                        newLabel(
+                                name,
+                                listed,
+                                /* parent= */ null,
+                                /* start= */ journalEnd,
+                                journalEnd,
+                                endIndexes),
+                        journalEnd);
+        logChoice("beginning a new history of the backup", name, journalEnd.moment());
         context.metrics().histories.increment();
         return session;
     }
@@ -209,14 +233,14 @@ final class SegmentChooser {
     }
 
     /**
-     * Whether this member may add to a segment. It must have this member's key, since a segment has
-     * only one. It must also be the newest, since only a new label can say that a segment is newer
-     * than another.
+     * Whether this member may append to a segment. The segment must use this member's encryption
+     * key, since a segment has only one. The segment must also be the newest, since only a new
+     * label can say that a segment is newer than another.
      */
     private boolean mayAppendTo(Segment segment, Journal.Place end, List<Segment> newest) {
         SegmentLabel label = segment.label();
         return label == null
-                ? segment.damage() == null
+                ? segment.labelDamage() == null
                 : label.key().equals(archive.keyId())
                         && label.own().index() <= end.moment().index()
                         && newest.getFirst().equals(segment);
@@ -238,29 +262,29 @@ final class SegmentChooser {
     }
 
     private String newName() {
-        return archive.newSegment(context.clock().wallMillis(), context.random());
+        return archive.newSegmentName(context.clock().wallMillis(), context.random());
     }
 
-    private SegmentLabel label(
+    private SegmentLabel newLabel(
             String history,
-            Look listed,
+            TargetListing listed,
             @Nullable String parent,
             Journal.Place start,
-            Journal.Place now,
-            Map<String, Long> seen) {
+            Journal.Place journalEnd,
+            Map<String, Long> endIndexes) {
         return new SegmentLabel(
                 history,
-                context.member().cluster(),
-                listed.number(),
+                context.leadership().clusterId(),
+                listed.nextLabelNumber(),
                 archive.keyId(),
                 parent,
                 start.moment(),
-                now.moment(),
-                seen);
+                journalEnd.moment(),
+                endIndexes);
     }
 
     private WriterSession writeLabelAndBegin(
-            Look listed, String segment, SegmentLabel label, Journal.Place start)
+            TargetListing listed, String segment, SegmentLabel label, Journal.Place start)
             throws IOException {
         context.metrics().writtenBytes.add(archive.write(segment, label));
         return new WriterSession(segment, label, start, listed.term());

@@ -30,21 +30,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the backups of a member's keyspaces share: the target's connections, threads and memory. It
- * is created with the first keyspace. Any thread.
+ * What the backups of a member's keyspaces share: threads, memory, and the connections to the
+ * <em>target</em>, the directory or bucket that stores them. It is created with the first keyspace.
+ * Any thread.
  */
 public final class SharedBackups implements AutoCloseable {
 
-    /** Runs the steps of the backups: pools in a server, and events in the simulator. */
+    /**
+     * Runs the steps of the backups. A server uses thread pools, and the simulator uses simulated
+     * events.
+     */
     public interface Threads extends AutoCloseable {
         Executor uploads();
 
         Executor maintenance();
 
         /** Runs a short task later. */
-        Future<?> after(long nanos, Runnable task);
+        Future<?> schedule(long nanos, Runnable task);
 
-        /** Waits for a result that steps complete. */
+        /** Waits until the backup's steps have completed {@code result}. */
         void await(Future<?> result, long nanos)
                 throws InterruptedException, ExecutionException, TimeoutException;
 
@@ -54,13 +58,13 @@ public final class SharedBackups implements AutoCloseable {
 
     private static final int COPIES_AT_ONCE = 8;
 
-    /** How many keyspaces the metric for backups in trouble names at most. */
-    private static final int NAMED_MAX = 100;
+    /** The maximum number of series of {@code plinth_keyspace_backup_in_trouble}. */
+    private static final int TROUBLED_KEYSPACES_MAX = 100;
 
-    private static final long STOP_NANOS = TimeUnit.SECONDS.toNanos(4);
+    private static final long STOP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private final Target target;
-    private final Function<Target, Archive> archives;
+    private final Function<Target, Archive> archiveFactory;
     private final BackupSchedule schedule;
     private final Clock clock;
     private final Backup.Shared shared;
@@ -77,10 +81,10 @@ public final class SharedBackups implements AutoCloseable {
             Collections.synchronizedMap(new LinkedHashMap<>());
 
     /**
-     * Before this time, a replica that stops does not wait for the target, because another replica
-     * has just waited in vain.
+     * Until this time, a stopping replica does not wait for its backup to finish, because another
+     * replica has just timed out waiting for the target.
      */
-    private volatile long patientFromNanos;
+    private volatile long skipStopWaitUntilNanos;
 
     /**
      * @param metrics the main store's metrics
@@ -88,11 +92,19 @@ public final class SharedBackups implements AutoCloseable {
     SharedBackups(
             BackupConfig settings,
             Target target,
-            Function<Target, Archive> archives,
+            Function<Target, Archive> archiveFactory,
             BackupSchedule.Pace pace,
             Clock clock,
             Metrics metrics) {
-        this(settings, target, archives, pace, clock, metrics, new Pools(), new SecureRandom());
+        this(
+                settings,
+                target,
+                archiveFactory,
+                pace,
+                clock,
+                metrics,
+                new Pools(),
+                new SecureRandom());
     }
 
     /**
@@ -102,29 +114,30 @@ public final class SharedBackups implements AutoCloseable {
     public SharedBackups(
             BackupConfig settings,
             Target target,
-            Function<Target, Archive> archives,
+            Function<Target, Archive> archiveFactory,
             BackupSchedule.Pace pace,
             Clock clock,
             Metrics metrics,
             Threads threads,
             RandomGenerator random) {
         this.target = target;
-        this.archives = archives;
+        this.archiveFactory = archiveFactory;
         this.schedule = BackupSchedule.of(settings, pace.forKeyspace());
         this.clock = clock;
-        this.shared = new Backup.Shared(archives.apply(target), new Semaphore(COPIES_AT_ONCE));
+        this.shared =
+                new Backup.Shared(archiveFactory.apply(target), new Semaphore(COPIES_AT_ONCE));
         this.journals = new JournalPool(settings.bufferBytes(), clock);
-        this.patientFromNanos = clock.monotonicNanos();
+        this.skipStopWaitUntilNanos = clock.monotonicNanos();
         this.threads = threads;
         this.random = random;
         TargetMonitor monitor = new TargetMonitor(target.within(Archive.KEYSPACES), pace, clock);
         this.monitorRunner =
                 new BackupStepRunner(
                         threads.maintenance(),
-                        threads::after,
+                        threads::schedule,
                         () -> {
-                            monitor.turn(running());
-                            return pace.checkNanos();
+                            monitor.poll(copyOfRunning());
+                            return pace.checkIntervalNanos();
                         });
         monitorRunner.wake();
         metrics.counter(
@@ -136,8 +149,9 @@ public final class SharedBackups implements AutoCloseable {
                 "Keyspaces whose backup this member makes.",
                 () ->
                         (double)
-                                running().keySet().stream()
-                                        .filter(each -> each.backup().context().member().leads())
+                                copyOfRunning().keySet().stream()
+                                        .filter(each ->
+                                                each.backup().context().leadership().leads())
                                         .count());
         metrics.gauges(
                 "plinth_keyspace_backup_in_trouble",
@@ -154,24 +168,24 @@ public final class SharedBackups implements AutoCloseable {
                 () -> (double) progress().filter(each -> !each.problems.isEmpty()).count());
     }
 
-    private Map<KeyspaceBackup, String> running() {
+    private Map<KeyspaceBackup, String> copyOfRunning() {
         synchronized (running) {
             return new LinkedHashMap<>(running);
         }
     }
 
     private Map<String, Double> inTrouble() {
-        return running().entrySet().stream()
+        return copyOfRunning().entrySet().stream()
                 .filter(each -> each.getKey().backup().context().progress().isInTrouble())
                 .map(Map.Entry::getValue)
                 .distinct()
                 .sorted()
-                .limit(NAMED_MAX)
+                .limit(TROUBLED_KEYSPACES_MAX)
                 .collect(Collectors.toMap(name -> name, _ -> 1.0));
     }
 
     private Stream<BackupProgress> progress() {
-        return running().keySet().stream().map(each -> each.backup().context().progress());
+        return copyOfRunning().keySet().stream().map(each -> each.backup().context().progress());
     }
 
     /** Returns the extension that backs up this member's replica of a keyspace. */
@@ -196,18 +210,18 @@ public final class SharedBackups implements AutoCloseable {
             Backup backup =
                     new Backup(
                             journal,
-                            () -> archives.apply(folder),
+                            () -> archiveFactory.apply(folder),
                             schedule,
                             BackupExtension.startRecording(replica, journal, random),
                             shared);
             KeyspaceBackup runner =
                     new KeyspaceBackup(
-                            backup, threads.uploads(), threads.maintenance(), threads::after);
+                            backup, threads.uploads(), threads.maintenance(), threads::schedule);
             // The journals share one budget, which loading this one may have exceeded.
-            journals.balance();
+            journals.enforceBudget();
             journal.onEntry(() -> {
-                journals.balance();
-                runner.applied();
+                journals.enforceBudget();
+                runner.onEntryApplied();
             });
             replica.consensus().onStatus(runner::leaderChanged);
             keyspaceBackup = runner;
@@ -234,12 +248,12 @@ public final class SharedBackups implements AutoCloseable {
 
     private void stop(KeyspaceBackup backup) throws InterruptedException, ExecutionException {
         running.remove(backup);
-        boolean isPatient = clock.monotonicNanos() - patientFromNanos >= 0;
+        boolean shouldWait = clock.monotonicNanos() - skipStopWaitUntilNanos >= 0;
         try {
-            threads.await(backup.stop(), isPatient ? STOP_NANOS : 0);
+            threads.await(backup.stop(), shouldWait ? STOP_TIMEOUT_NANOS : 0);
         } catch (TimeoutException _) {
-            if (isPatient) {
-                patientFromNanos = clock.monotonicNanos() + 2 * STOP_NANOS;
+            if (shouldWait) {
+                skipStopWaitUntilNanos = clock.monotonicNanos() + 2 * STOP_TIMEOUT_NANOS;
             }
             backup.backup()
                     .context()
@@ -269,14 +283,14 @@ public final class SharedBackups implements AutoCloseable {
 
         private final ThreadPoolExecutor uploads;
         private final ThreadPoolExecutor maintenance;
-        private final ScheduledThreadPoolExecutor alarms;
+        private final ScheduledThreadPoolExecutor timers;
 
         Pools() {
             int size = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_THREAD, 4, 32);
             uploads = pool("changes", size);
             maintenance = pool("copies", Math.max(2, size / 4));
-            alarms = new ScheduledThreadPoolExecutor(1, named("alarm"));
-            alarms.setRemoveOnCancelPolicy(true);
+            timers = new ScheduledThreadPoolExecutor(1, named("alarm"));
+            timers.setRemoveOnCancelPolicy(true);
         }
 
         private static ThreadFactory named(String name) {
@@ -307,8 +321,8 @@ public final class SharedBackups implements AutoCloseable {
         }
 
         @Override
-        public Future<?> after(long nanos, Runnable task) {
-            return alarms.schedule(task, nanos, TimeUnit.NANOSECONDS);
+        public Future<?> schedule(long nanos, Runnable task) {
+            return timers.schedule(task, nanos, TimeUnit.NANOSECONDS);
         }
 
         @Override
@@ -319,7 +333,7 @@ public final class SharedBackups implements AutoCloseable {
 
         @Override
         public void close() {
-            alarms.shutdownNow();
+            timers.shutdownNow();
             uploads.shutdownNow();
             maintenance.shutdownNow();
         }

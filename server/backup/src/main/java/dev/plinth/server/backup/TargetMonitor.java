@@ -13,48 +13,50 @@ import java.util.stream.Stream;
 
 /**
  * Looks for lost objects in the target, on behalf of all keyspaces that this member leads. An idle
- * keyspace checks its own backup only every few hours. A call of {@link #turn} costs one listing
- * and at most one check, until it finds something missing. One thread at a time, except for {@link
+ * keyspace checks its own backup only every few hours. As long as nothing is missing, a call of
+ * {@link #poll} costs one listing and at most one check. One thread at a time, except for {@link
  * #losses}.
  */
 final class TargetMonitor {
-    private static final String WORK = "list the target";
+    private static final String PROBLEM_KEY = "list the target";
 
     /**
      * A check that is younger than this many heartbeat intervals is not repeated without a reason,
      * because each request may cost money.
      */
-    private static final int FRESH_BEATS = 10;
+    private static final int RECHECK_AFTER_HEARTBEATS = 10;
 
     /**
-     * The least number of heartbeat intervals between two checks of all keyspaces. One keyspace
-     * that keeps losing objects must not keep all others checking.
+     * The least number of heartbeat intervals between two sweeps. A sweep checks all keyspaces. One
+     * keyspace that keeps losing objects must not keep all others checking.
      */
-    private static final int SWEEP_BEATS = 60;
+    private static final int SWEEP_HEARTBEATS = 60;
 
     /** A keyspace that this member leads and has checked, with the time of its last check. */
-    private record Checked(String name, KeyspaceBackup backup, long checkedNanos) {}
+    private record CheckedKeyspace(String name, KeyspaceBackup backup, long checkedNanos) {}
 
-    private final Target keyspaces;
-    private final long freshNanos;
-    private final long sweepNanos;
+    private final Target keyspacesFolder;
+    private final long recheckAfterNanos;
+    private final long sweepIntervalNanos;
     private final Clock clock;
     private Map<KeyspaceBackup, Long> seenLosses = Map.of();
     private volatile long losses;
-    private long sweptNanos;
+    private long lastSweepNanos;
 
     /**
-     * @param keyspaces the target's folder that contains a folder for each keyspace
+     * @param keyspacesFolder the target's folder that contains a folder for each keyspace
      */
-    TargetMonitor(Target keyspaces, BackupSchedule.Pace pace, Clock clock) {
-        this.keyspaces = keyspaces;
-        this.freshNanos = FRESH_BEATS * pace.heartbeatNanos();
-        this.sweepNanos = SWEEP_BEATS * pace.heartbeatNanos();
+    TargetMonitor(Target keyspacesFolder, BackupSchedule.Pace pace, Clock clock) {
+        this.keyspacesFolder = keyspacesFolder;
+        this.recheckAfterNanos = RECHECK_AFTER_HEARTBEATS * pace.heartbeatNanos();
+        this.sweepIntervalNanos = SWEEP_HEARTBEATS * pace.heartbeatNanos();
         this.clock = clock;
-        this.sweptNanos = clock.monotonicNanos() - sweepNanos;
+        this.lastSweepNanos = clock.monotonicNanos() - sweepIntervalNanos;
     }
 
-    /** How often any keyspace has found objects missing or unreadable, up to the last turn. */
+    /**
+     * How often any keyspace has found objects missing or unreadable, up to the last {@link #poll}.
+     */
     long losses() {
         return losses;
     }
@@ -65,42 +67,47 @@ final class TargetMonitor {
      *
      * @param running the backups of this member's replicas, with the names of their keyspaces
      */
-    void turn(Map<KeyspaceBackup, String> running) {
+    void poll(Map<KeyspaceBackup, String> running) {
         boolean hasNewLoss = countLosses(running.keySet());
         // Collect these before the listing, so that each had its folder when the listing began.
-        List<Checked> checked =
+        List<CheckedKeyspace> checked =
                 running.entrySet().stream().flatMap(TargetMonitor::checked).toList();
         Set<String> folders;
         try {
-            folders = checked.isEmpty() ? Set.of() : Set.copyOf(keyspaces.folders());
+            folders = checked.isEmpty() ? Set.of() : Set.copyOf(keyspacesFolder.folders());
         } catch (IOException | RuntimeException | LinkageError e) {
-            checked.forEach(each -> progress(each.backup()).problems.put(WORK, Failures.text(e)));
+            checked.forEach(
+                    each -> progress(each.backup()).problems.put(PROBLEM_KEY, Failures.text(e)));
             return;
         }
-        running.keySet().forEach(each -> progress(each).problems.remove(WORK));
+        running.keySet().forEach(each -> progress(each).problems.remove(PROBLEM_KEY));
         long now = clock.monotonicNanos();
         // Whatever has deleted one keyspace's objects, such as a lifecycle rule, may have hit all.
-        boolean sweeps = hasNewLoss && now - sweptNanos >= sweepNanos;
+        boolean sweeps = hasNewLoss && now - lastSweepNanos >= sweepIntervalNanos;
         if (sweeps) {
-            sweptNanos = now;
+            lastSweepNanos = now;
         }
         checked.stream()
                 .filter(each -> sweeps || !folders.contains(each.name()))
                 .forEach(each -> each.backup().checkSoon());
         checked.stream()
-                .filter(each -> now - each.checkedNanos() >= freshNanos)
+                .filter(each -> now - each.checkedNanos() >= recheckAfterNanos)
                 // A check that fails tries again by itself, and would always be the oldest.
                 .filter(each ->
-                        !progress(each.backup()).problems.containsKey(BackupMaintenance.CHECK))
+                        !progress(each.backup())
+                                .problems
+                                .containsKey(BackupMaintenance.CHECK_PROBLEM_KEY))
                 .max(Comparator.comparingLong(each -> now - each.checkedNanos()))
                 .ifPresent(oldest -> oldest.backup().checkSoon());
     }
 
-    private static Stream<Checked> checked(Map.Entry<KeyspaceBackup, String> replica) {
-        WriterSession.Proof proof = progress(replica.getKey()).proof();
-        return proof == null
+    private static Stream<CheckedKeyspace> checked(Map.Entry<KeyspaceBackup, String> replica) {
+        WriterSession.CheckResult lastCheck = progress(replica.getKey()).lastCheck();
+        return lastCheck == null
                 ? Stream.of()
-                : Stream.of(new Checked(replica.getValue(), replica.getKey(), proof.nanos()));
+                : Stream.of(
+                        new CheckedKeyspace(
+                                replica.getValue(), replica.getKey(), lastCheck.startedNanos()));
     }
 
     private static BackupProgress progress(KeyspaceBackup backup) {
@@ -109,15 +116,15 @@ final class TargetMonitor {
 
     /** Adds the keyspaces' new losses to {@link #losses}, and returns whether there were any. */
     private boolean countLosses(Set<KeyspaceBackup> running) {
-        Map<KeyspaceBackup, Long> now = new HashMap<>();
+        Map<KeyspaceBackup, Long> currentLosses = new HashMap<>();
         long before = losses;
         long total = before;
         for (KeyspaceBackup each : running) {
             long count = each.backup().context().metrics().losses.value();
             total += count - seenLosses.getOrDefault(each, 0L);
-            now.put(each, count);
+            currentLosses.put(each, count);
         }
-        seenLosses = now;
+        seenLosses = currentLosses;
         losses = total;
         return total > before;
     }

@@ -8,14 +8,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Uploads changes from the member's journal to the backup's target while this member leads. Each
- * upload is one object, a <em>delta</em>. One thread.
+ * upload is one object, a <em>delta</em>. A {@link WriterSession} records the target's folder (the
+ * <em>segment</em>) that gets the deltas, and how far the uploads have come. One thread.
  *
  * <p>Only committed entries are uploaded. So a deposed leader does no harm: its deltas overlap with
  * those of its successor, and say the same.
  */
 final class Uploader {
-    private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
-    private static final long KEYSPACE_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
+    private static final long RETRY_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
+    private static final long KEYSPACE_RETRY_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final Archive archive;
@@ -27,11 +28,12 @@ final class Uploader {
     private final RetryBackoff retries;
 
     /**
-     * The first log index that is certainly not before the entry with which this process has
-     * announced itself. A cluster that was cloned from the data directories before this start has
-     * other entries from here on. It is {@code Long.MAX_VALUE} until {@link #announced}.
+     * The log index from which the entries are unique to this cluster. Someone may have cloned the
+     * data directories before this process started, and such a clone shares the earlier entries.
+     * The index is at or after the entry with which this process has announced itself. It is {@code
+     * Long.MAX_VALUE} until {@link #allowUploads}.
      */
-    private volatile long ownFromIndex = Long.MAX_VALUE;
+    private volatile long firstUniqueIndex = Long.MAX_VALUE;
 
     private long lastUploadNanos;
     private long lastActivityNanos;
@@ -48,10 +50,10 @@ final class Uploader {
                 new RetryBackoff(
                         "upload changes",
                         Math.min(
-                                context.pace().quiesces()
-                                        ? KEYSPACE_PAUSE_NANOS_MAX
-                                        : PAUSE_NANOS_MAX,
-                                context.pace().checkNanos()),
+                                context.pace().isForKeyspace()
+                                        ? KEYSPACE_RETRY_PAUSE_NANOS_MAX
+                                        : RETRY_PAUSE_NANOS_MAX,
+                                context.pace().checkIntervalNanos()),
                         context);
     }
 
@@ -59,19 +61,19 @@ final class Uploader {
      * Allows uploads. Call this once the member has applied the entry with which it announces its
      * name and URLs after a start. Any thread.
      */
-    void announced() {
+    void allowUploads() {
         // The journal's end is not enough. A member whose attributes have not changed gets here
         // once it has applied the term's empty entry, which the journal leaves out.
         Journal.Place end = journal.awaitEnd();
         long applied = Math.max(journal.appliedIndex(), end == null ? 0 : end.moment().index());
         // A keyspace's replica announces nothing when it restarts, so only its next entry is
         // certainly new.
-        ownFromIndex = context.pace().quiesces() ? applied + 1 : applied;
+        firstUniqueIndex = context.pace().isForKeyspace() ? applied + 1 : applied;
     }
 
     /** The time until the next step, unless an entry or a change of the leader comes first. */
     long pauseNanos() {
-        if (!context.member().leads() || ownFromIndex == Long.MAX_VALUE) {
+        if (!context.leadership().leads() || firstUniqueIndex == Long.MAX_VALUE) {
             return BackupProgress.NEVER;
         }
         WriterSession current = progress.session;
@@ -81,7 +83,7 @@ final class Uploader {
         if (current == null) {
             return POLL_NANOS;
         }
-        return journal.bytesAfter(current.uploaded) == 0
+        return journal.bytesAfter(current.uploadedUpTo) == 0
                 ? BackupProgress.NEVER
                 : context.nanosLeft(context.schedule().intervalNanos(), lastUploadNanos);
     }
@@ -89,9 +91,12 @@ final class Uploader {
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() {
         WriterSession last = progress.session;
-        boolean leads = last == null ? context.member().leads() : last.isLedBy(context.member());
-        if (!leads || ownFromIndex == Long.MAX_VALUE) {
-            finish();
+        boolean leads =
+                last == null
+                        ? context.leadership().leads()
+                        : last.isStillLeader(context.leadership());
+        if (!leads || firstUniqueIndex == Long.MAX_VALUE) {
+            flushAndEndSession();
             return false;
         }
         WriterSession current = dropSessionIfLost();
@@ -100,16 +105,16 @@ final class Uploader {
     }
 
     /**
-     * Ends the session if the target has lost its folder. Returns the session that remains; null if
-     * there is none.
+     * Ends the session if its segment has vanished from the target. Returns the session that
+     * remains; null if there is none.
      */
     private @Nullable WriterSession dropSessionIfLost() {
         WriterSession current = progress.session;
-        if (current == null || !current.isLost) {
+        if (current == null || !current.isSegmentLost) {
             return current;
         }
         context.metrics().losses.increment();
-        segmentChooser.lost(current);
+        segmentChooser.onSegmentLost(current);
         progress.session = null;
         return null;
     }
@@ -117,59 +122,63 @@ final class Uploader {
     /** Uploads all changes so far, unless the target fails. */
     void flush() {
         WriterSession current = progress.session;
-        Journal.Place end = current == null || current.isLost ? null : journal.awaitEnd();
+        Journal.Place end = current == null || current.isSegmentLost ? null : journal.awaitEnd();
         if (current != null && end != null) {
             boolean hasUploaded = true;
-            while (hasUploaded && current.uploaded.position() < end.position()) {
+            while (hasUploaded && current.uploadedUpTo.position() < end.position()) {
                 hasUploaded = retries.attempt(() -> upload(current));
             }
         }
     }
 
     /** Uploads what is left, because there may be no successor, and ends the session. */
-    void finish() {
+    void flushAndEndSession() {
         flush();
         segmentChooser.cancel();
-        retries.forget();
+        retries.reset();
         progress.session = null;
         progress.waitingSinceNanos = BackupProgress.NEVER;
-        progress.brokenSinceNanos = BackupProgress.NEVER;
+        progress.unverifiedSinceNanos = BackupProgress.NEVER;
     }
 
+    /**
+     * Records since when changes have waited for their upload, and since when the uploads have not
+     * been known to be restorable.
+     */
     private void updateLag(@Nullable WriterSession current) {
         long now = context.clock().monotonicNanos();
         if (current != null) {
             progress.waitingSinceNanos =
-                    journal.bytesAfter(current.uploaded) == 0
+                    journal.bytesAfter(current.uploadedUpTo) == 0
                             ? BackupProgress.NEVER
                             : Math.min(progress.waitingSinceNanos, now);
         }
-        if (progress.isWhole()) {
-            progress.brokenSinceNanos = BackupProgress.NEVER;
-        } else if (progress.brokenSinceNanos == BackupProgress.NEVER) {
-            progress.brokenSinceNanos = Math.min(progress.waitingSinceNanos, now);
+        if (progress.areUploadsRestorable()) {
+            progress.unverifiedSinceNanos = BackupProgress.NEVER;
+        } else if (progress.unverifiedSinceNanos == BackupProgress.NEVER) {
+            progress.unverifiedSinceNanos = Math.min(progress.waitingSinceNanos, now);
         }
     }
 
     private boolean beginSession() throws IOException {
-        WriterSession begun = segmentChooser.step(ownFromIndex);
+        WriterSession newSession = segmentChooser.step(firstUniqueIndex);
         lastActivityNanos = context.clock().monotonicNanos();
         // The first upload need not wait for the interval.
         lastUploadNanos = lastActivityNanos - context.schedule().intervalNanos();
-        progress.session = begun;
-        return begun != null;
+        progress.session = newSession;
+        return newSession != null;
     }
 
     private boolean uploadIfDue(WriterSession current) throws IOException {
         BackupSchedule schedule = context.schedule();
-        if (journal.bytesAfter(current.uploaded) == 0) {
+        if (journal.bytesAfter(current.uploadedUpTo) == 0) {
             proposeHeartbeatIfDue();
             return false;
         }
         boolean isDue =
                 context.hasPassed(schedule.intervalNanos(), lastUploadNanos)
-                        || journal.isFilling(current.uploaded, schedule.objectBytes())
-                        || progress.wantedUpload.get() > current.uploaded.moment().index();
+                        || journal.needsEarlyUpload(current.uploadedUpTo, schedule.objectBytes())
+                        || progress.wantedUploadIndex.get() > current.uploadedUpTo.moment().index();
         return isDue && upload(current);
     }
 
@@ -179,17 +188,17 @@ final class Uploader {
      */
     private void proposeHeartbeatIfDue() {
         long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
-        if (!context.pace().quiesces()
+        if (!context.pace().isForKeyspace()
                 && heartbeat.isDone()
                 && context.hasPassed(pause, lastActivityNanos)) {
             lastActivityNanos = context.clock().monotonicNanos();
-            heartbeat = context.member().catchUp();
+            heartbeat = context.leadership().catchUp();
         }
     }
 
     private boolean upload(WriterSession current) throws IOException {
         long startNanos = context.clock().monotonicNanos();
-        Journal.Place from = current.uploaded;
+        Journal.Place from = current.uploadedUpTo;
         long bytes = journal.bytesAfter(from);
         DeltaWriter.Written written = writer.write(current.segment, from, bytes);
         if (written == null) {
@@ -206,8 +215,8 @@ final class Uploader {
         if (context.pace().checksEachUpload()) {
             current.requireLabel(archive);
         }
-        current.uploaded = written.end();
-        current.deltas.incrementAndGet();
+        current.uploadedUpTo = written.end();
+        current.deltaCount.incrementAndGet();
         lastActivityNanos = startNanos;
         if (written.end().position() == from.position() + bytes) {
             lastUploadNanos = startNanos;

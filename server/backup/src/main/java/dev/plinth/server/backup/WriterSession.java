@@ -12,29 +12,32 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time during which this member writes to one segment, which is a folder of the backup's
- * target. {@link Uploader} begins and ends the session. {@link BackupMaintenance} reads it on
- * another thread, and records its checks in it.
+ * The state of this member's uploads to one <em>segment</em>, which is a folder of the backup's
+ * target. The segment's <em>label</em> is an object in that folder that identifies it. {@link
+ * Uploader} begins and ends the session. {@link BackupMaintenance} reads it on another thread, and
+ * records its checks in it.
  */
 final class WriterSession {
     /**
      * What a check of the target has found.
      *
-     * @param copy the newest copy that can be restored with this member's key; null for none
-     * @param reached where the changes after that copy lead without a gap; null without a copy
-     * @param isWhole whether {@code reached} covers all that was uploaded, so that later uploads
+     * @param copy the newest full copy of the database that can be restored with this member's
+     *     encryption key; null for none
+     * @param restorableUpTo the latest state that can be restored from that copy and the changes
+     *     after it; null without a copy
+     * @param coversAllUploads whether all that was uploaded can be restored, so that later uploads
      *     can be restored too
      * @param wantsCopy whether a new copy is needed before the schedule says so
-     * @param nanos when the check began
+     * @param startedNanos when the check began
      */
-    record Proof(
+    record CheckResult(
             @Nullable Copy copy,
-            @Nullable Moment reached,
-            boolean isWhole,
+            @Nullable Moment restorableUpTo,
+            boolean coversAllUploads,
             boolean wantsCopy,
-            long nanos) {
-        boolean reaches(Moment moment) {
-            return reached != null && reached.index() >= moment.index();
+            long startedNanos) {
+        boolean isRestorableUpTo(Moment moment) {
+            return restorableUpTo != null && restorableUpTo.index() >= moment.index();
         }
     }
 
@@ -43,31 +46,31 @@ final class WriterSession {
     private final long term;
 
     /** The journal's place at which this session's uploads begin. */
-    final Journal.Place first;
+    final Journal.Place start;
 
     /** All changes up to here were uploaded. */
-    volatile Journal.Place uploaded;
+    volatile Journal.Place uploadedUpTo;
 
     /** How many objects with changes this session has uploaded. */
-    final AtomicLong deltas = new AtomicLong();
+    final AtomicLong deltaCount = new AtomicLong();
 
     /** The result of the latest check; null before the first one. */
-    volatile @Nullable Proof proof;
+    volatile @Nullable CheckResult lastCheck;
 
     /** Whether the target no longer has the segment. The session ends then. */
-    volatile boolean isLost;
+    volatile boolean isSegmentLost;
 
-    WriterSession(String segment, SegmentLabel label, Journal.Place first, long term) {
+    WriterSession(String segment, SegmentLabel label, Journal.Place start, long term) {
         this.term = term;
         this.segment = segment;
         this.label = label;
-        this.first = first;
-        this.uploaded = first;
+        this.start = start;
+        this.uploadedUpTo = start;
     }
 
-    /** Whether the member has led all the time since it listed the target to begin this session. */
-    boolean isLedBy(BackupLeadership member) {
-        return member.leads() && member.term() == term;
+    /** Whether this member still leads in the term in which it began this session. */
+    boolean isStillLeader(BackupLeadership leadership) {
+        return leadership.leads() && leadership.term() == term;
     }
 
     /** Reads the segment's label. Fails, and ends the session, unless the target still has it. */
@@ -75,7 +78,7 @@ final class WriterSession {
         try {
             requireLabel(archive.label(segment));
         } catch (BadObjectException e) {
-            isLost = true;
+            isSegmentLost = true;
             throw e;
         }
     }
@@ -83,28 +86,29 @@ final class WriterSession {
     /** Fails, and ends the session, unless a label that was just read is this segment's. */
     void requireLabel(@Nullable SegmentLabel found) throws IOException {
         if (!label.equals(found)) {
-            isLost = true;
-            throw new IOException(absence());
+            isSegmentLost = true;
+            throw new IOException(missingLabelMessage());
         }
     }
 
     /** Returns the error message for a label that has disappeared. */
-    String absence() {
+    String missingLabelMessage() {
         return "the target no longer has "
-                + SegmentLabel.name(segment)
+                + SegmentLabel.objectName(segment)
                 + "; is its volume mounted?";
     }
 
     /**
-     * Whether a copy that starts at a moment, and all changes since, were written with this
-     * member's key.
+     * Whether the copy that begins at {@code copyStart}, and all changes since, were encrypted with
+     * this member's key.
      */
-    boolean hasOwnKeySince(BackupHistory history, Moment start) throws IOException {
+    boolean hasOwnKeySince(BackupHistory history, Moment copyStart) throws IOException {
         if (label.key().isEmpty()) {
             return true;
         }
-        // One index earlier, because a copy may lie in the segment that ends with its start.
-        List<BackupHistory.Stretch> stretches = history.since(start.index() - 1);
+        // Look one index earlier, because the copy may be stored in a segment that ends exactly at
+        // copyStart.
+        List<BackupHistory.Stretch> stretches = history.stretchesAfter(copyStart.index() - 1);
         for (BackupHistory.Stretch stretch : stretches) {
             SegmentLabel other = stretch.segment().label();
             if (other == null || !other.key().equals(label.key())) {
@@ -114,6 +118,6 @@ final class WriterSession {
         // A label may have been added later to a segment of release 0.3, whose older objects have
         // unknown keys. So the copy must not have begun before the label was written.
         SegmentLabel oldest = stretches.getFirst().segment().label();
-        return oldest != null && oldest.own().index() <= start.index();
+        return oldest != null && oldest.own().index() <= copyStart.index();
     }
 }

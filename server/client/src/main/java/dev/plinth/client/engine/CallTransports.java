@@ -8,12 +8,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides how the calls of an {@link RpcClient} reach a server. A command-line tool starts with a
- * {@link Shortcut}, which needs no gRPC. At the first call that the shortcut cannot make, this
- * class opens the gRPC {@link Connection}, and uses only that from then on. Other clients have the
- * connection from the start. Thread-safe.
+ * {@link Shortcut}: a minimal transport that starts faster, because it does not use the gRPC
+ * library. At the first call that the shortcut cannot make, this class opens the gRPC {@link
+ * Connection}, and uses only that from then on. Other clients have the connection from the start.
+ * Thread-safe.
  */
 final class CallTransports implements AutoCloseable {
-    private final EngineSettings settings;
+    private final RpcClientSettings settings;
     private volatile @Nullable Connection connection;
 
     /**
@@ -26,12 +27,12 @@ final class CallTransports implements AutoCloseable {
 
     private volatile boolean isClosed;
 
-    CallTransports(EngineSettings settings, Connection connection) {
+    CallTransports(RpcClientSettings settings, Connection connection) {
         this.settings = settings;
         this.connection = connection;
     }
 
-    CallTransports(EngineSettings settings, Shortcut shortcut) {
+    CallTransports(RpcClientSettings settings, Shortcut shortcut) {
         this.settings = settings;
         this.shortcut = shortcut;
     }
@@ -43,7 +44,7 @@ final class CallTransports implements AutoCloseable {
     /** Makes a call on the shortcut. Returns null if the connection must make it. */
     <A> Shortcut.@Nullable Outcome<A> tryShortcut(
             Function<Shortcut, Shortcut.@Nullable Outcome<A>> call) {
-        Shortcut taken = take();
+        Shortcut taken = takeShortcut();
         if (taken == null) {
             return null;
         }
@@ -58,7 +59,7 @@ final class CallTransports implements AutoCloseable {
         }
     }
 
-    private synchronized @Nullable Shortcut take() {
+    private synchronized @Nullable Shortcut takeShortcut() {
         Shortcut taken = shortcut;
         shortcut = null;
         return taken;
@@ -74,8 +75,8 @@ final class CallTransports implements AutoCloseable {
     }
 
     /** Closes the shortcut, so that later calls use the connection. */
-    void leaveShortcut() {
-        Shortcut taken = take();
+    void closeShortcut() {
+        Shortcut taken = takeShortcut();
         if (taken != null) {
             taken.close();
         }
@@ -88,13 +89,13 @@ final class CallTransports implements AutoCloseable {
      */
     Connection connection() {
         Connection open = connection;
-        return open == null ? open() : open;
+        return open == null ? openConnection() : open;
     }
 
-    private synchronized Connection open() {
+    private synchronized Connection openConnection() {
         Connection open = connection;
         if (open == null) {
-            leaveShortcut();
+            closeShortcut();
             loops = loops == null ? EventLoops.selector() : loops;
             try {
                 open = Connection.open(settings, loops);
@@ -114,9 +115,7 @@ final class CallTransports implements AutoCloseable {
         return (open == null ? settings.endpoints() : open.endpoints().current()).size();
     }
 
-    /**
-     * If the status is a timeout and the reason why connecting fails is known, adds that reason.
-     */
+    /** Adds the reason why connecting fails, if it is known, to a status that reports a timeout. */
     Status withConnectFailure(Status status) {
         Connection open = connection;
         return open == null ? status : open.withConnectFailure(status);
@@ -133,7 +132,7 @@ final class CallTransports implements AutoCloseable {
             isClosed = true;
             own = loops;
         }
-        leaveShortcut();
+        closeShortcut();
         Connection open = connection;
         if (open != null) {
             open.close();

@@ -1,7 +1,7 @@
 package dev.plinth.client.engine;
 
 import dev.plinth.server.outbound.EndpointList;
-import dev.plinth.server.outbound.GrpcChannels;
+import dev.plinth.server.outbound.GrpcChannelFactory;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
@@ -27,13 +27,13 @@ final class Connection implements AutoCloseable {
 
     /**
      * After each failed attempt to connect, gRPC waits longer, up to two minutes, and it has no
-     * setting for that. Calls would fail and leases expire long after the servers are back. So at
-     * this interval, a channel that reaches no server has its pause reset to the shortest one.
+     * setting for that. Calls would fail and leases expire long after the servers are back. So this
+     * class resets the backoff at this interval while the channel reaches no server.
      */
     private static final int BACKOFF_RESET_SECONDS = 5;
 
-    private final EngineSettings settings;
-    private final GrpcChannels channels;
+    private final RpcClientSettings settings;
+    private final GrpcChannelFactory channels;
     private final ManagedChannel channel;
     private final Future<?> backoffResets;
 
@@ -41,8 +41,8 @@ final class Connection implements AutoCloseable {
     private final @Nullable EventLoops ownedLoops;
 
     private Connection(
-            EngineSettings settings,
-            GrpcChannels channels,
+            RpcClientSettings settings,
+            GrpcChannelFactory channels,
             ManagedChannel channel,
             ScheduledExecutorService timer,
             @Nullable EventLoops ownedLoops) {
@@ -70,18 +70,18 @@ final class Connection implements AutoCloseable {
      *
      * @param shared the caller's event loops; null to create a loop that ends with the connection
      */
-    static Connection open(EngineSettings settings, @Nullable EventLoops shared)
+    static Connection open(RpcClientSettings settings, @Nullable EventLoops shared)
             throws IOException, GeneralSecurityException {
         EventLoops loops = shared == null ? EventLoops.selector() : shared;
         EventLoops ownedLoops = shared == null ? loops : null;
         try {
             TlsFiles files = Objects.requireNonNullElse(settings.tls(), TlsFiles.NONE);
-            GrpcChannels channels =
-                    new GrpcChannels(
+            GrpcChannelFactory channels =
+                    new GrpcChannelFactory(
                             settings.endpoints(),
                             settings.routes(),
                             loops.sockets(),
-                            settings.encrypts() ? files.context() : null);
+                            settings.encrypts() ? files.grpcContext() : null);
             ManagedChannel channel =
                     channels.open(loops.group(), builder -> configure(builder, settings));
             return new Connection(settings, channels, channel, loops.group(), ownedLoops);
@@ -93,11 +93,11 @@ final class Connection implements AutoCloseable {
         }
     }
 
-    private static void configure(NettyChannelBuilder builder, EngineSettings settings) {
-        if (settings.callbacks() == null) {
+    private static void configure(NettyChannelBuilder builder, RpcClientSettings settings) {
+        if (settings.callbackExecutor() == null) {
             builder.directExecutor();
         } else {
-            builder.executor(settings.callbacks());
+            builder.executor(settings.callbackExecutor());
         }
         builder.maxInboundMessageSize(settings.receiveBytesMax())
                 .defaultLoadBalancingPolicy(settings.spreadsCalls() ? "round_robin" : "pick_first");
@@ -111,7 +111,7 @@ final class Connection implements AutoCloseable {
         if (settings.keepAliveTime().isPositive()) {
             builder.keepAliveTime(settings.keepAliveTime().toNanos(), TimeUnit.NANOSECONDS)
                     .keepAliveTimeout(settings.keepAliveTimeout().toNanos(), TimeUnit.NANOSECONDS)
-                    .keepAliveWithoutCalls(settings.probesIdle());
+                    .keepAliveWithoutCalls(settings.keepAliveWithoutCalls());
         }
     }
 
@@ -127,7 +127,7 @@ final class Connection implements AutoCloseable {
         String text = String.join("; ", reasons);
         return status.withDescription("context deadline exceeded: " + text)
                 .withCause(
-                        channels.failsAtProxy()
+                        channels.hasProxyFailure()
                                 ? new ConnectException(text)
                                 : new SSLException(text));
     }
@@ -146,14 +146,14 @@ final class Connection implements AutoCloseable {
         backoffResets.cancel(false);
         channel.shutdownNow();
         if (ownedLoops != null) {
-            settings.tasks().execute(() -> endAfterChannel(ownedLoops));
+            settings.blockingExecutor().execute(() -> closeLoopsAfterTermination(ownedLoops));
         }
     }
 
     /**
      * Stops the event loop after the channel has terminated, or after {@link #TERMINATION_SECONDS}.
      */
-    private void endAfterChannel(EventLoops loops) {
+    private void closeLoopsAfterTermination(EventLoops loops) {
         try {
             boolean isDone = channel.awaitTermination(TERMINATION_SECONDS, TimeUnit.SECONDS);
             assert isDone || channel.isShutdown() : "the channel was not shut down";

@@ -20,23 +20,23 @@ import java.util.concurrent.TimeUnit;
  * it. Close the connections before you close this. Any thread may use it.
  */
 public final class EventLoops implements AutoCloseable {
-    private static final int CONNECT_MILLIS = 30_000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 30_000;
 
     private final MultiThreadIoEventLoopGroup group;
-    private final Class<? extends Channel> tcp;
-    private final Class<? extends Channel> unix;
+    private final Class<? extends Channel> tcpChannelClass;
+    private final Class<? extends Channel> unixChannelClass;
 
     private EventLoops(
             IoHandlerFactory handlers,
-            Class<? extends Channel> tcp,
-            Class<? extends Channel> unix) {
+            Class<? extends Channel> tcpChannelClass,
+            Class<? extends Channel> unixChannelClass) {
         this.group =
                 new MultiThreadIoEventLoopGroup(
                         /* nThreads= */ 1,
                         new DefaultThreadFactory("plinth-client-io", /* daemon= */ true),
                         handlers);
-        this.tcp = tcp;
-        this.unix = unix;
+        this.tcpChannelClass = tcpChannelClass;
+        this.unixChannelClass = unixChannelClass;
     }
 
     /** Uses Java's selector, which needs no native library. */
@@ -62,7 +62,8 @@ public final class EventLoops implements AutoCloseable {
 
     /** The socket classes and options that work with this event loop. */
     Sockets sockets() {
-        return new Sockets(tcp, unix, CONNECT_MILLIS, /* source= */ null);
+        return new Sockets(
+                tcpChannelClass, unixChannelClass, CONNECT_TIMEOUT_MILLIS, /* source= */ null);
     }
 
     /** Tells the thread to stop, and does not wait for that. */

@@ -38,13 +38,13 @@ public final class LeaseRenewer {
     private static final long RESEND_NANOS = SECOND;
 
     /** After this time without a response, the renewer tries another server. */
-    private static final long SILENT_NANOS = 3 * SECOND;
+    private static final long RESPONSE_TIMEOUT_NANOS = 3 * SECOND;
 
     private static final int RENEWALS_PER_TTL = 3;
     private static final Status CLOSED = Status.CANCELLED;
 
     /** A lease to renew. All times are readings of the clock. */
-    private static final class Renewal {
+    private static final class TrackedLease {
         final List<LeaseListener> listeners = new ArrayList<>();
 
         /** When to send the next renewal. */
@@ -59,9 +59,9 @@ public final class LeaseRenewer {
          */
         final Deque<Long> sentAt = new ArrayDeque<>(1);
 
-        Renewal(long now, long firstResponseNanos) {
+        TrackedLease(long now, long firstResponseTimeoutNanos) {
             this.dueAt = now;
-            this.lostAt = now + firstResponseNanos;
+            this.lostAt = now + firstResponseTimeoutNanos;
         }
     }
 
@@ -74,14 +74,14 @@ public final class LeaseRenewer {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
 
-    private final Map<Long, Renewal> renewals = new HashMap<>();
+    private final Map<Long, TrackedLease> renewals = new HashMap<>();
     private @Nullable Stream stream;
     private boolean isOpening;
     private boolean isRunning;
     private boolean isClosed;
 
     /** When to open the next stream if there is none. */
-    private long openAt;
+    private long nextOpenAt;
 
     /**
      * Creates a renewer, which opens a stream when the first lease needs it.
@@ -107,9 +107,9 @@ public final class LeaseRenewer {
     /**
      * Starts renewing a lease immediately.
      *
-     * @param firstResponseNanos time limit for the first response
+     * @param firstResponseTimeoutNanos time limit for the first response
      */
-    public void join(long lease, long firstResponseNanos, LeaseListener listener) {
+    public void startRenewing(long lease, long firstResponseTimeoutNanos, LeaseListener listener) {
         lock.lock();
         try {
             if (isClosed) {
@@ -117,7 +117,7 @@ public final class LeaseRenewer {
                 return;
             }
             long now = clock.getAsLong();
-            renewals.computeIfAbsent(lease, _ -> new Renewal(now, firstResponseNanos))
+            renewals.computeIfAbsent(lease, _ -> new TrackedLease(now, firstResponseTimeoutNanos))
                     .listeners
                     .add(listener);
             if (!isRunning) {
@@ -134,10 +134,10 @@ public final class LeaseRenewer {
      * Stops renewing a lease for this listener. The renewer reports no more renewals to it, but may
      * still report a loss that it has already noticed.
      */
-    public void leave(long lease, LeaseListener listener) {
+    public void stopRenewing(long lease, LeaseListener listener) {
         lock.lock();
         try {
-            Renewal renewal = renewals.get(lease);
+            TrackedLease renewal = renewals.get(lease);
             if (renewal != null
                     && renewal.listeners.remove(listener)
                     && renewal.listeners.isEmpty()) {
@@ -154,7 +154,7 @@ public final class LeaseRenewer {
         lock.lock();
         try {
             isClosed = true;
-            loseAll(CLOSED);
+            reportAllLost(CLOSED);
             changed.signalAll();
         } finally {
             lock.unlock();
@@ -164,7 +164,7 @@ public final class LeaseRenewer {
     private void run() {
         lock.lock();
         try {
-            openAt = clock.getAsLong();
+            nextOpenAt = clock.getAsLong();
             while (!renewals.isEmpty()) {
                 long wakeAt = doDueWork(clock.getAsLong());
                 long nanos = wakeAt - clock.getAsLong();
@@ -174,13 +174,13 @@ public final class LeaseRenewer {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            loseAll(CLOSED);
+            reportAllLost(CLOSED);
         } finally {
             isRunning = false;
-            Stream open = stream;
+            Stream currentStream = stream;
             stream = null;
-            if (open != null) {
-                open.call.cancel("no more leases to renew", /* cause= */ null);
+            if (currentStream != null) {
+                currentStream.call.cancel("no more leases to renew", /* cause= */ null);
             }
             lock.unlock();
         }
@@ -192,33 +192,33 @@ public final class LeaseRenewer {
      * @return when to run again if nothing changes before
      */
     private long doDueWork(long now) {
-        Stream open = stream;
-        if (open != null && open.isSilent(now)) {
+        Stream currentStream = stream;
+        if (currentStream != null && currentStream.isSilent(now)) {
             // The server or the network hangs. TCP would take much longer to notice.
-            abandon(open, now);
-            open = null;
+            abandon(currentStream, now);
+            currentStream = null;
         }
-        if (open == null && !isOpening && now - openAt >= 0) {
-            open(now);
+        if (currentStream == null && !isOpening && now - nextOpenAt >= 0) {
+            openStream(now);
         }
-        long wakeAt = open == null && !isOpening ? openAt : now + SECOND;
-        for (Iterator<Map.Entry<Long, Renewal>> all = renewals.entrySet().iterator();
+        long wakeAt = currentStream == null && !isOpening ? nextOpenAt : now + SECOND;
+        for (Iterator<Map.Entry<Long, TrackedLease>> all = renewals.entrySet().iterator();
                 all.hasNext(); ) {
-            Map.Entry<Long, Renewal> entry = all.next();
-            Renewal renewal = entry.getValue();
+            Map.Entry<Long, TrackedLease> entry = all.next();
+            TrackedLease renewal = entry.getValue();
             if (now - renewal.lostAt >= 0) {
                 all.remove();
                 reportLoss(renewal, Status.DEADLINE_EXCEEDED);
                 continue;
             }
-            if (open != null && now - renewal.dueAt >= 0) {
-                open.call.sendMessage(
+            if (currentStream != null && now - renewal.dueAt >= 0) {
+                currentStream.call.sendMessage(
                         LeaseKeepAliveRequest.newBuilder().setID(entry.getKey()).build());
-                open.sent(entry.getKey(), now);
+                currentStream.sent(entry.getKey(), now);
                 renewal.sentAt.add(now);
                 renewal.dueAt = now + RESEND_NANOS;
             }
-            if (open != null && renewal.dueAt - wakeAt < 0) {
+            if (currentStream != null && renewal.dueAt - wakeAt < 0) {
                 wakeAt = renewal.dueAt;
             }
             if (renewal.lostAt - wakeAt < 0) {
@@ -232,25 +232,25 @@ public final class LeaseRenewer {
      * Tells the listeners that the lease is lost. They run on the executor, without the lock,
      * because they may take long.
      */
-    private void reportLoss(Renewal renewal, Status why) {
+    private void reportLoss(TrackedLease renewal, Status why) {
         List<LeaseListener> listeners = List.copyOf(renewal.listeners);
         executor.execute(() -> listeners.forEach(listener -> listener.lost(why)));
     }
 
-    private void loseAll(Status why) {
+    private void reportAllLost(Status why) {
         renewals.values().forEach(renewal -> reportLoss(renewal, why));
         renewals.clear();
     }
 
     /**
-     * Gets an authentication token in the background, and then opens a stream. If there is no
-     * token, the next attempt is at {@link #openAt}.
+     * Gets an authentication token in the background, and then opens a stream. If getting the token
+     * fails, the next attempt is at {@link #nextOpenAt}.
      */
-    private void open(long now) {
+    private void openStream(long now) {
         isOpening = true;
-        openAt = now + REOPEN_NANOS;
+        nextOpenAt = now + REOPEN_NANOS;
         var _ =
-                rpc.streamToken(/* nanosMax= */ SILENT_NANOS)
+                rpc.streamToken(/* nanosMax= */ RESPONSE_TIMEOUT_NANOS)
                         .whenCompleteAsync(
                                 (token, _) -> {
                                     lock.lock();
@@ -267,17 +267,17 @@ public final class LeaseRenewer {
                                 executor);
     }
 
-    private void renewed(Stream from, LeaseKeepAliveResponse response) {
+    private void handleResponse(Stream from, LeaseKeepAliveResponse response) {
         lock.lock();
         try {
             from.responded(response.getID(), clock.getAsLong());
-            Renewal renewal = renewals.get(response.getID());
+            TrackedLease renewal = renewals.get(response.getID());
             if (from != stream || renewal == null) {
                 return;
             }
             Long sentAt = renewal.sentAt.poll();
             if (sentAt == null) {
-                // The request was sent before the last listener left and a new one joined.
+                // The request is from before this lease's renewal was stopped and started again.
                 return;
             }
             // The server returns 0 if there is no such lease.
@@ -296,7 +296,7 @@ public final class LeaseRenewer {
         }
     }
 
-    private void ended(Stream from, Status status) {
+    private void handleStreamEnd(Stream from, Status status) {
         lock.lock();
         try {
             if (from != stream) {
@@ -306,10 +306,10 @@ public final class LeaseRenewer {
                     headers.requiresLeader()
                             && EtcdError.of(status.getDescription()) == EtcdError.NO_LEADER;
             if (hasLostLeader) {
-                loseAll(status);
+                reportAllLost(status);
             } else if (isRefusal.test(status) && !rpc.mayTryOtherToken(status.getDescription())) {
                 // The server responds in order, so it has refused the oldest unanswered request.
-                loseRefused(from.pending.peek(), status);
+                reportRefused(from.pending.peek(), status);
             }
             abandon(from, clock.getAsLong() + REOPEN_NANOS);
             changed.signalAll();
@@ -322,8 +322,8 @@ public final class LeaseRenewer {
     private void abandon(Stream old, long reopenAt) {
         stream = null;
         old.call.cancel("continues on another stream", /* cause= */ null);
-        openAt = reopenAt;
-        for (Renewal renewal : renewals.values()) {
+        nextOpenAt = reopenAt;
+        for (TrackedLease renewal : renewals.values()) {
             renewal.dueAt = reopenAt;
             renewal.sentAt.clear();
         }
@@ -334,12 +334,12 @@ public final class LeaseRenewer {
      *
      * @param lease null if the server has refused the stream itself, which concerns all leases
      */
-    private void loseRefused(@Nullable Long lease, Status why) {
+    private void reportRefused(@Nullable Long lease, Status why) {
         if (lease == null) {
-            loseAll(why);
+            reportAllLost(why);
             return;
         }
-        Renewal refused = renewals.remove(lease);
+        TrackedLease refused = renewals.remove(lease);
         if (refused != null) {
             reportLoss(refused, why);
         }
@@ -359,7 +359,7 @@ public final class LeaseRenewer {
         private final ClientCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call;
 
         Stream(String token) {
-            call = rpc.open(LeaseGrpc.getLeaseKeepAliveMethod(), headers, token, this);
+            call = rpc.openStream(LeaseGrpc.getLeaseKeepAliveMethod(), headers, token, this);
             call.request(1);
         }
 
@@ -376,18 +376,18 @@ public final class LeaseRenewer {
         }
 
         boolean isSilent(long now) {
-            return !pending.isEmpty() && now - silentSince >= SILENT_NANOS;
+            return !pending.isEmpty() && now - silentSince >= RESPONSE_TIMEOUT_NANOS;
         }
 
         @Override
         public void onMessage(LeaseKeepAliveResponse message) {
-            renewed(this, message);
+            handleResponse(this, message);
             call.request(1);
         }
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            ended(this, RpcClient.understood(status));
+            handleStreamEnd(this, RpcClient.brokenConnectionAsUnavailable(status));
         }
     }
 }

@@ -12,22 +12,23 @@ import java.util.function.ToLongFunction;
  */
 public final class OrderingGuard {
     /** How often each member is asked on average before the read fails. */
-    private static final int ROUNDS = 5;
+    private static final int ATTEMPTS_PER_ENDPOINT = 5;
 
     private final AtomicLong highestRevision = new AtomicLong();
     private final EndpointList endpoints;
-    private final Supplier<RuntimeException> allStale;
+    private final Supplier<RuntimeException> staleFailure;
 
     /**
-     * Creates a guard. {@code allStale} creates the failure of a read that got only old responses.
+     * Creates a guard. {@code staleFailure} creates the failure of a read that got only old
+     * responses.
      */
-    public OrderingGuard(EndpointList endpoints, Supplier<RuntimeException> allStale) {
+    public OrderingGuard(EndpointList endpoints, Supplier<RuntimeException> staleFailure) {
         this.endpoints = endpoints;
-        this.allStale = allStale;
+        this.staleFailure = staleFailure;
     }
 
     /** Records the revision of a response. */
-    public void saw(long revision) {
+    public void recordRevision(long revision) {
         highestRevision.accumulateAndGet(revision, Math::max);
     }
 
@@ -35,23 +36,23 @@ public final class OrderingGuard {
      * Repeats a call until the response is recent enough. The client's channel sends each call to
      * the next member in turn, so every attempt can reach another one.
      */
-    public <R> CompletableFuture<R> ordered(
+    public <R> CompletableFuture<R> retryWhileStale(
             Supplier<CompletableFuture<R>> call, ToLongFunction<R> revision) {
-        return ordered(call, revision, ROUNDS * endpoints.current().size());
+        return retryWhileStale(call, revision, ATTEMPTS_PER_ENDPOINT * endpoints.current().size());
     }
 
-    private <R> CompletableFuture<R> ordered(
+    private <R> CompletableFuture<R> retryWhileStale(
             Supplier<CompletableFuture<R>> call, ToLongFunction<R> revision, int attemptsLeft) {
-        long least = highestRevision.get();
+        long revisionMin = highestRevision.get();
         return call.get()
                 .thenCompose(result -> {
-                    if (revision.applyAsLong(result) >= least) {
-                        saw(revision.applyAsLong(result));
+                    if (revision.applyAsLong(result) >= revisionMin) {
+                        recordRevision(revision.applyAsLong(result));
                         return CompletableFuture.completedFuture(result);
                     }
                     return attemptsLeft > 1
-                            ? ordered(call, revision, attemptsLeft - 1)
-                            : CompletableFuture.failedFuture(allStale.get());
+                            ? retryWhileStale(call, revision, attemptsLeft - 1)
+                            : CompletableFuture.failedFuture(staleFailure.get());
                 });
     }
 }

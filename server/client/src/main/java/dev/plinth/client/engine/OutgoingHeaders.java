@@ -9,9 +9,9 @@ import java.util.Map;
  *
  * @param requiresLeader if true, a member that knows no leader rejects the call at once, and a
  *     member that loses its leader ends the call if it is a stream
- * @param more further headers by name; names and values are ASCII
+ * @param extraHeaders further headers by name; names and values are ASCII
  */
-public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) {
+public record OutgoingHeaders(boolean requiresLeader, Map<String, String> extraHeaders) {
     /** No headers except those that every call has. */
     public static final OutgoingHeaders NONE =
             new OutgoingHeaders(/* requiresLeader= */ false, Map.of());
@@ -28,7 +28,7 @@ public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) 
     }
 
     /** Returns the headers for gRPC, with a token unless that is empty. */
-    Metadata withToken(String token) {
+    Metadata toMetadata(String token) {
         Metadata headers = new Metadata();
         headers.put(CLIENT_VERSION, API_VERSION);
         if (!token.isEmpty()) {
@@ -37,13 +37,13 @@ public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) 
         if (requiresLeader) {
             headers.put(HAS_LEADER, "true");
         }
-        more.forEach((name, value) -> headers.put(key(name), value));
+        extraHeaders.forEach((name, value) -> headers.put(key(name), value));
         return headers;
     }
 
-    /** Returns the headers of {@link #withToken} as a map from names to values. */
+    /** Returns the headers of {@link #toMetadata} as a map from names to values. */
     Map<String, String> toMap(String token) {
-        Metadata headers = withToken(token);
+        Metadata headers = toMetadata(token);
         Map<String, String> all = new HashMap<>();
         for (String name : headers.keys()) {
             all.put(name, headers.get(key(name)));

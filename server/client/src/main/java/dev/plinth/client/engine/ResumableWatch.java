@@ -50,13 +50,13 @@ public final class ResumableWatch {
     private boolean wasCreated;
 
     /** How many of the next responses to progress requests may be older than this watch. */
-    private int progressesToIgnore;
+    private int progressResponsesToIgnore;
 
     /**
      * The changes of the last revision, held back because the next fragment of a split response may
      * bring more of them.
      */
-    private List<Event> held = new ArrayList<>();
+    private List<Event> heldEvents = new ArrayList<>();
 
     ResumableWatch(WatchCreateRequest request, WatchListener listener) {
         this.request = request;
@@ -95,24 +95,24 @@ public final class ResumableWatch {
      */
     void rewind() {
         stage = Stage.WAITING;
-        held = new ArrayList<>();
+        heldEvents = new ArrayList<>();
     }
 
     /**
      * Gives the watch a new id and the stage {@code CREATING}, and returns the request that creates
      * it at its position.
      *
-     * @param reportsProgress whether to ask for reports of progress even if the program did not.
-     *     Without them, the position of a watch on a quiet key would stay where it is until it is
-     *     compacted, and the watch could not resume
+     * @param requestsProgress whether to ask for progress notifications even if the application did
+     *     not. Without them, a watch on a quiet key would never advance its position, and could not
+     *     resume once that position is compacted
      */
-    WatchCreateRequest startCreating(long newId, boolean reportsProgress) {
+    WatchCreateRequest startCreating(long newId, boolean requestsProgress) {
         id = newId;
         stage = Stage.CREATING;
         return request.toBuilder()
                 .setWatchId(newId)
                 .setStartRevision(nextRevision)
-                .setProgressNotify(reportsProgress || request.getProgressNotify())
+                .setProgressNotify(requestsProgress || request.getProgressNotify())
                 .build();
     }
 
@@ -127,11 +127,11 @@ public final class ResumableWatch {
      * @param olderProgressRequests the number of progress requests that the server may have
      *     answered before it created the watch
      */
-    void created(WatchResponse response, int olderProgressRequests) {
+    void handleCreated(WatchResponse response, int olderProgressRequests) {
         long revision = response.getHeader().getRevision();
         stage = Stage.ACTIVE;
         revisionAtCreation = revision;
-        progressesToIgnore = olderProgressRequests;
+        progressResponsesToIgnore = olderProgressRequests;
         if (nextRevision == 0) {
             nextRevision = revision + 1;
         }
@@ -147,9 +147,9 @@ public final class ResumableWatch {
      * @return whether there was room; if not, nothing was delivered
      */
     boolean deliver(WatchResponse response) {
-        // This appends to held. If the listener has no room, rewind() discards the list before the
-        // watch resumes.
-        List<Event> events = held;
+        // This appends to heldEvents. If the listener has no room, rewind() discards the list
+        // before the watch resumes.
+        List<Event> events = heldEvents;
         for (Event event : response.getEventsList()) {
             if (event.getKv().getModRevision() >= nextRevision) {
                 events.add(event);
@@ -163,7 +163,7 @@ public final class ResumableWatch {
             return false;
         }
         nextRevision = events.get(completeCount - 1).getKv().getModRevision() + 1;
-        held = new ArrayList<>(events.subList(completeCount, events.size()));
+        heldEvents = new ArrayList<>(events.subList(completeCount, events.size()));
         return true;
     }
 
@@ -182,7 +182,7 @@ public final class ResumableWatch {
     }
 
     /** Handles the server's report that it has sent this watch all changes up to a revision. */
-    void progress(WatchResponse response) {
+    void handleProgress(WatchResponse response) {
         advance(response, request.getProgressNotify());
     }
 
@@ -192,17 +192,17 @@ public final class ResumableWatch {
      * created the response. So an old response must not advance a new watch that still waits for
      * past changes.
      */
-    void progressOfAll(WatchResponse response) {
+    void handleStreamProgress(WatchResponse response) {
         // The first condition holds while the watch may still wait for past changes.
-        if (nextRevision <= revisionAtCreation && progressesToIgnore > 0) {
-            progressesToIgnore--;
+        if (nextRevision <= revisionAtCreation && progressResponsesToIgnore > 0) {
+            progressResponsesToIgnore--;
         } else {
             advance(response, /* tellsListener= */ true);
         }
     }
 
     private void advance(WatchResponse response, boolean tellsListener) {
-        if (held.isEmpty()) {
+        if (heldEvents.isEmpty()) {
             nextRevision = Math.max(nextRevision, response.getHeader().getRevision() + 1);
             if (tellsListener) {
                 listener.progressed(response);

@@ -17,10 +17,11 @@ import org.jspecify.annotations.Nullable;
  * @param attemptsMax number of attempts including the first, at least 1
  * @param pauseNanos time between rounds
  * @param jitter fraction by which the pause varies, from 0 to 1
- * @param awaitsStart whether to retry calls that a member rejected because it has just started and
- *     does not know the cluster version yet
+ * @param retriesStartingMember whether to retry calls that a member rejected because it has just
+ *     started and does not know the cluster version yet
  */
-public record RetryRules(int attemptsMax, long pauseNanos, double jitter, boolean awaitsStart) {
+public record RetryRules(
+        int attemptsMax, long pauseNanos, double jitter, boolean retriesStartingMember) {
     /**
      * Methods that do no harm if they run twice. If a lease is granted twice, the unused one
      * expires.
@@ -68,20 +69,20 @@ public record RetryRules(int attemptsMax, long pauseNanos, double jitter, boolea
      *
      * @param isHarmless whether a second attempt does no harm, because the method may run twice or
      *     the call was never sent
-     * @param endpoints number of servers. A learner rejects a call before it does anything, so
+     * @param serverCount number of servers. A learner rejects a call before it does anything, so
      *     another server may take it
      */
-    boolean isAllowed(boolean isHarmless, Status failure, int endpoints) {
+    boolean mayRetry(boolean isHarmless, Status failure, int serverCount) {
         return switch (EtcdError.of(failure.getDescription())) {
-            case NOT_SUPPORTED_FOR_LEARNER -> endpoints > 1;
-            case NOT_CAPABLE -> awaitsStart;
+            case NOT_SUPPORTED_FOR_LEARNER -> serverCount > 1;
+            case NOT_CAPABLE -> retriesStartingMember;
             default -> isHarmless && failure.getCode() == Code.UNAVAILABLE;
         };
     }
 
     /** Whether a new token may solve the problem that this error text describes. */
-    public static boolean wantsToken(@Nullable String refusal) {
-        return switch (EtcdError.of(refusal)) {
+    public static boolean needsNewToken(@Nullable String errorText) {
+        return switch (EtcdError.of(errorText)) {
             case INVALID_AUTH_TOKEN, AUTH_REVISION_OLD, USER_NAME_EMPTY -> true;
             default -> false;
         };
@@ -90,8 +91,8 @@ public record RetryRules(int attemptsMax, long pauseNanos, double jitter, boolea
     /**
      * Returns how long to wait after {@code attempts} attempts have failed. It is 0 within a round.
      */
-    long pauseNanos(int attempts, int endpoints, RandomGenerator random) {
-        int quorum = endpoints / 2 + 1;
+    long pauseNanos(int attempts, int serverCount, RandomGenerator random) {
+        int quorum = serverCount / 2 + 1;
         return attempts % quorum != 0
                 ? 0
                 : (long) (pauseNanos * (1 + jitter * (2 * random.nextDouble() - 1)));

@@ -37,19 +37,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * The engine below the Java client and the command-line tools. It makes gRPC calls, retries them
  * where that is safe, opens streams, and logs in. Any thread may use it. Results arrive on the
- * thread of the connection or of {@link EngineSettings#callbacks}, and after some errors on a
- * thread of {@link EngineSettings#tasks}.
+ * thread of the connection or of {@link RpcClientSettings#callbackExecutor}, and after some errors
+ * on a thread of {@link RpcClientSettings#blockingExecutor}.
  */
 public final class RpcClient implements AutoCloseable {
     /** Converts a failed call's status into an exception. */
     @FunctionalInterface
-    public interface Failures {
+    public interface FailureMapper {
         /**
          * Returns the exception for a status.
          *
-         * @param mayBeDone whether a server may have carried out the call although it failed
+         * @param mayBeApplied whether a server may have carried out the call although it failed
          */
-        Throwable of(Status status, boolean mayBeDone);
+        Throwable of(Status status, boolean mayBeApplied);
     }
 
     /** The error text of calls after {@link #close}. */
@@ -58,26 +58,26 @@ public final class RpcClient implements AutoCloseable {
     private static final Status CLOSED = Status.CANCELLED.withDescription(CLOSED_TEXT);
 
     private final CallTransports transports;
-    private final EngineSettings settings;
-    private final Failures failures;
+    private final RpcClientSettings settings;
+    private final FailureMapper failureMapper;
     private final RandomGenerator random;
     private final TokenCache tokens;
     private final TokenWaiters waiters = new TokenWaiters();
 
     /** Whether the client logs in as a user, or gets tokens from the program. */
-    private final boolean hasIdentity;
+    private final boolean hasCredentials;
 
     private RpcClient(
             CallTransports transports,
-            EngineSettings settings,
-            Failures failures,
+            RpcClientSettings settings,
+            FailureMapper failureMapper,
             RandomGenerator random) {
         this.transports = transports;
         this.settings = settings;
-        this.failures = failures;
+        this.failureMapper = failureMapper;
         this.random = random;
-        this.hasIdentity = settings.user() != null || settings.token() != null;
-        this.tokens = new TokenCache(source());
+        this.hasCredentials = settings.user() != null || settings.token() != null;
+        this.tokens = new TokenCache(tokenSource());
     }
 
     /**
@@ -89,8 +89,8 @@ public final class RpcClient implements AutoCloseable {
      * @throws GeneralSecurityException if a file for TLS has the wrong content
      */
     public static RpcClient open(
-            EngineSettings settings,
-            Failures failures,
+            RpcClientSettings settings,
+            FailureMapper failures,
             RandomGenerator random,
             @Nullable EventLoops loops)
             throws IOException, GeneralSecurityException {
@@ -99,23 +99,27 @@ public final class RpcClient implements AutoCloseable {
     }
 
     /**
-     * Creates a client that makes its calls with {@code shortcut}, which starts faster than gRPC,
-     * and starts gRPC only for a call that the shortcut cannot make. Until then, {@link #call} and
-     * the login block their caller. The client closes the shortcut.
+     * Creates a client that makes its calls with {@code shortcut}, a minimal blocking transport
+     * that starts faster than the gRPC library. The client starts gRPC only for a call that the
+     * shortcut cannot make. Until then, {@link #call} and the login block their caller. The client
+     * closes the shortcut.
      */
     public static RpcClient startingWith(
-            Shortcut shortcut, EngineSettings settings, Failures failures, RandomGenerator random) {
+            Shortcut shortcut,
+            RpcClientSettings settings,
+            FailureMapper failures,
+            RandomGenerator random) {
         return new RpcClient(new CallTransports(settings, shortcut), settings, failures, random);
     }
 
     /** Returns where tokens come from: the program, a login, or nowhere. */
-    private TokenCache.Source source() {
-        Supplier<String> program = settings.token();
-        if (program != null) {
-            return TokenCache.supplied(program, settings.tasks());
+    private TokenCache.Source tokenSource() {
+        Supplier<String> tokenSupplier = settings.token();
+        if (tokenSupplier != null) {
+            return TokenCache.fromSupplier(tokenSupplier, settings.blockingExecutor());
         }
-        EngineSettings.User user = settings.user();
-        return user == null ? TokenCache.NOBODY : () -> new Login(user).start();
+        RpcClientSettings.User user = settings.user();
+        return user == null ? TokenCache.NO_AUTHENTICATION : () -> new Login(user).start();
     }
 
     /** Returns the cause of an exception that {@link CompletableFuture} has wrapped. */
@@ -130,7 +134,7 @@ public final class RpcClient implements AutoCloseable {
      * unchanged. If a connection breaks while gRPC writes to it, gRPC reports UNKNOWN with the
      * transport's exception as the cause; a status that a server sent never has a cause.
      */
-    public static Status understood(Status status) {
+    public static Status brokenConnectionAsUnavailable(Status status) {
         return status.getCode() == Code.UNKNOWN && status.getCause() != null
                 ? Status.UNAVAILABLE
                         .withDescription(status.getDescription())
@@ -142,12 +146,12 @@ public final class RpcClient implements AutoCloseable {
      * Whether the error text {@code refusal} blames the token, and the client can get a new one.
      */
     public boolean mayTryOtherToken(@Nullable String refusal) {
-        return hasIdentity && RetryRules.wantsToken(refusal);
+        return hasCredentials && RetryRules.needsNewToken(refusal);
     }
 
     /** Converts the status of a stream that has ended into an exception. */
     Throwable failure(Status status) {
-        return failures.of(status, /* mayBeDone= */ false);
+        return failureMapper.of(status, /* mayBeApplied= */ false);
     }
 
     /** The list of servers, which may change at any time. */
@@ -159,8 +163,8 @@ public final class RpcClient implements AutoCloseable {
      * Uses the servers that the cluster reports, as far as this client can connect to them. If it
      * can connect to none of them, it keeps the present ones.
      */
-    public void follow(List<Endpoint> reported) {
-        List<Endpoint> suitable = reported.stream().filter(settings::suits).toList();
+    public void useReportedEndpoints(List<Endpoint> reported) {
+        List<Endpoint> suitable = reported.stream().filter(settings::canConnectTo).toList();
         if (!suitable.isEmpty()) {
             endpoints().replace(suitable);
         }
@@ -178,7 +182,7 @@ public final class RpcClient implements AutoCloseable {
             OutgoingHeaders headers,
             @Nullable Deadline deadline,
             Function<A, R> toResult) {
-        return new Unary<>(method, request, headers, deadline, toResult, hasIdentity).start();
+        return new Unary<>(method, request, headers, deadline, toResult, hasCredentials).start();
     }
 
     /**
@@ -195,7 +199,7 @@ public final class RpcClient implements AutoCloseable {
      * future does not cancel the login, for which others may wait, too.
      */
     public CompletableFuture<String> streamToken() {
-        return (hasIdentity ? tokens.fresh() : tokens.current()).copy();
+        return (hasCredentials ? tokens.fresh() : tokens.current()).copy();
     }
 
     /**
@@ -204,14 +208,14 @@ public final class RpcClient implements AutoCloseable {
      */
     CompletableFuture<String> streamToken(long nanosMax) {
         CompletableFuture<String> present = tokens.current();
-        return hasIdentity && present.isDone() && !present.isCompletedExceptionally()
+        return hasCredentials && present.isDone() && !present.isCompletedExceptionally()
                 ? streamToken()
                         .completeOnTimeout(present.resultNow(), nanosMax, TimeUnit.NANOSECONDS)
                 : streamToken();
     }
 
     /** Opens a stream. It waits for a server without a time limit. */
-    <Q, A> ClientCall<Q, A> open(
+    <Q, A> ClientCall<Q, A> openStream(
             MethodDescriptor<Q, A> method,
             OutgoingHeaders headers,
             String token,
@@ -221,7 +225,7 @@ public final class RpcClient implements AutoCloseable {
                         .connection()
                         .channel()
                         .newCall(method, CallOptions.DEFAULT.withWaitForReady());
-        call.start(listener, headers.withToken(token));
+        call.start(listener, headers.toMetadata(token));
         return call;
     }
 
@@ -229,10 +233,10 @@ public final class RpcClient implements AutoCloseable {
      * Returns a channel that adds the headers and the token to each call. Its calls get none of
      * this class's retries.
      */
-    public Channel identified(OutgoingHeaders headers, String token) {
+    public Channel channelWithHeaders(OutgoingHeaders headers, String token) {
         return ClientInterceptors.intercept(
                 transports.connection().channel(),
-                MetadataUtils.newAttachHeadersInterceptor(headers.withToken(token)));
+                MetadataUtils.newAttachHeadersInterceptor(headers.toMetadata(token)));
     }
 
     /** Fails all open calls and streams. */
@@ -321,15 +325,15 @@ public final class RpcClient implements AutoCloseable {
         private void attemptWith(CompletableFuture<String> token) {
             Deadline limit = deadline;
             // The login has its own time limit, since other calls may wait for it, too.
-            CompletableFuture<String> inTime =
+            CompletableFuture<String> tokenOrTimeout =
                     token.isDone() || limit == null
                             ? token
                             : token.copy()
                                     .orTimeout(
                                             limit.timeRemaining(TimeUnit.NANOSECONDS),
                                             TimeUnit.NANOSECONDS);
-            if (inTime.state() != Future.State.SUCCESS) {
-                var _ = inTime.exceptionally(this::failWithoutToken);
+            if (tokenOrTimeout.state() != Future.State.SUCCESS) {
+                var _ = tokenOrTimeout.exceptionally(this::failWithoutToken);
             }
             waiters.add(token, () -> sendWith(token));
         }
@@ -340,10 +344,10 @@ public final class RpcClient implements AutoCloseable {
          */
         private String failWithoutToken(Throwable failure) {
             if (unwrapped(failure) instanceof TimeoutException) {
-                // This runs on the JDK's only thread for timeouts. The caller's code could block
-                // it.
-                settings.tasks()
-                        .execute(() -> end(Status.DEADLINE_EXCEEDED, /* mayBeDone= */ false));
+                // This runs on the JDK's only timeout thread. Fail the call on another thread,
+                // because the caller's callbacks may block.
+                settings.blockingExecutor()
+                        .execute(() -> fail(Status.DEADLINE_EXCEEDED, /* mayBeApplied= */ false));
             } else {
                 result.completeExceptionally(unwrapped(failure));
             }
@@ -371,34 +375,34 @@ public final class RpcClient implements AutoCloseable {
             int size = request instanceof MessageLite message ? message.getSerializedSize() : 0;
             if (size > settings.sendBytesMax()) {
                 String text = "message too large " + size + " > " + settings.sendBytesMax();
-                end(Status.RESOURCE_EXHAUSTED.withDescription(text), /* mayBeDone= */ false);
+                fail(Status.RESOURCE_EXHAUSTED.withDescription(text), /* mayBeApplied= */ false);
                 return;
             }
             attempts++;
-            if (transports.hasConnection() || !endsWithoutGrpc(token)) {
+            if (transports.hasConnection() || !tryOnShortcut(token)) {
                 sendByGrpc(token);
             }
         }
 
         /**
-         * Tries to make the call on the shortcut. Returns false if gRPC has to make it, and has
-         * then opened the connection.
+         * Tries to make the call on the shortcut. If that is not possible, opens the gRPC
+         * connection and returns false.
          */
-        private boolean endsWithoutGrpc(String token) {
+        private boolean tryOnShortcut(String token) {
             Deadline limit = deadline;
             Shortcut.Outcome<A> outcome =
                     transports.tryShortcut(shortcut ->
                             shortcut.call(
                                     method, request, headers.toMap(token), isRepeatable, limit));
             if (outcome != null) {
-                ended(outcome.status(), outcome.response(), token, outcome.wasSent());
+                handleAttemptEnd(outcome.status(), outcome.response(), token, outcome.wasSent());
                 return true;
             }
             long start = System.nanoTime();
             try {
                 var _ = transports.connection();
             } catch (RuntimeException e) {
-                end(Status.UNAVAILABLE.withDescription(e.getMessage()), /* mayBeDone= */ false);
+                fail(Status.UNAVAILABLE.withDescription(e.getMessage()), /* mayBeApplied= */ false);
                 return true;
             }
             // Extend the deadline by the time that starting gRPC took, because the limit is meant
@@ -412,15 +416,14 @@ public final class RpcClient implements AutoCloseable {
         private void sendByGrpc(String token) {
             Connection connection = transports.connection();
             SendTracer tracer = new SendTracer();
-            // gRPC starts a call that has waited for the connection on the call's executor, whose
-            // threads would mix up the order of calls. So while the connection is not ready, the
-            // call gets an executor that runs tasks directly, and Listener moves the end of the
-            // call to the configured one.
+            // If a call has to wait for the connection, gRPC later starts it on the call's
+            // executor. That executor's threads would reorder the waiting calls. So such a call
+            // gets a direct executor, and its Listener hands the result to the configured executor.
             Executor callbacks =
                     connection.channel().getState(/* requestConnection= */ false)
                                     == ConnectivityState.READY
                             ? null
-                            : settings.callbacks();
+                            : settings.callbackExecutor();
             ClientCall<Q, A> call =
                     connection
                             .channel()
@@ -432,7 +435,7 @@ public final class RpcClient implements AutoCloseable {
                                             .withExecutor(callbacks == null ? null : Runnable::run)
                                             .withStreamTracerFactory(tracer));
             current = call;
-            call.start(new Listener(token, tracer, callbacks), headers.withToken(token));
+            call.start(new Listener(token, tracer, callbacks), headers.toMetadata(token));
             call.sendMessage(request);
             call.halfClose();
             // Request two responses although one is expected. Otherwise the call would never end if
@@ -444,16 +447,17 @@ public final class RpcClient implements AutoCloseable {
             }
         }
 
-        private void ended(Status status, @Nullable A response, String token, boolean wasSent) {
+        private void handleAttemptEnd(
+                Status status, @Nullable A response, String token, boolean wasSent) {
             if (status.isOk() && response != null) {
                 completeWith(response);
             } else {
-                Status known =
+                Status failure =
                         status.isOk()
                                 ? Status.INTERNAL.withDescription(
                                         "the call ended without a response")
-                                : understood(status);
-                retryOrFail(known, token, wasSent);
+                                : brokenConnectionAsUnavailable(status);
+                retryOrFail(failure, token, wasSent);
             }
         }
 
@@ -466,18 +470,19 @@ public final class RpcClient implements AutoCloseable {
         }
 
         private void retryOrFail(Status status, String token, boolean wasSent) {
-            boolean isHarmless = isRepeatable || !wasSent;
-            if (isHarmless && transports.isClosed()) {
-                end(CLOSED, /* mayBeDone= */ false);
+            boolean isSafeToRepeat = isRepeatable || !wasSent;
+            if (isSafeToRepeat && transports.isClosed()) {
+                fail(CLOSED, /* mayBeApplied= */ false);
             } else if (attempts >= settings.retries().attemptsMax() || isPastDeadline()) {
-                end(status, !isHarmless);
-            } else if (sendsToken && RetryRules.wantsToken(status.getDescription())) {
+                fail(status, !isSafeToRepeat);
+            } else if (sendsToken && RetryRules.needsNewToken(status.getDescription())) {
                 // A call with such a token has changed nothing, so even a write may be repeated.
                 retryAfterPause(() -> attemptWith(tokens.replace(token)));
-            } else if (settings.retries().isAllowed(isHarmless, status, transports.serverCount())) {
+            } else if (settings.retries()
+                    .mayRetry(isSafeToRepeat, status, transports.serverCount())) {
                 retryAfterPause(this::attempt);
             } else {
-                end(status, !isHarmless);
+                fail(status, !isSafeToRepeat);
             }
         }
 
@@ -485,10 +490,11 @@ public final class RpcClient implements AutoCloseable {
             return deadline != null && deadline.isExpired();
         }
 
-        void end(Status status, boolean mayBeDone) {
+        void fail(Status status, boolean mayBeApplied) {
             result.completeExceptionally(
-                    failures.of(
-                            mayBeDone ? status : transports.withConnectFailure(status), mayBeDone));
+                    failureMapper.of(
+                            mayBeApplied ? status : transports.withConnectFailure(status),
+                            mayBeApplied));
         }
 
         private void retryAfterPause(Runnable next) {
@@ -497,12 +503,13 @@ public final class RpcClient implements AutoCloseable {
             }
             // The shortcut blocks its caller, and the next attempt may run on a thread that must
             // not block.
-            transports.leaveShortcut();
+            transports.closeShortcut();
             long nanos = settings.retries().pauseNanos(attempts, transports.serverCount(), random);
             if (nanos == 0) {
                 next.run();
             } else {
-                CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS, settings.tasks())
+                CompletableFuture.delayedExecutor(
+                                nanos, TimeUnit.NANOSECONDS, settings.blockingExecutor())
                         .execute(next);
             }
         }
@@ -540,14 +547,14 @@ public final class RpcClient implements AutoCloseable {
             }
 
             private void closed(Status status) {
-                ended(status, response, token, tracer.wasSent);
+                handleAttemptEnd(status, response, token, tracer.wasSent);
             }
         }
     }
 
     /** Asks for a token. If authentication is off on the server, the result is an empty token. */
     private final class Login extends Unary<AuthenticateRequest, AuthenticateResponse, String> {
-        Login(EngineSettings.User user) {
+        Login(RpcClientSettings.User user) {
             super(
                     AuthGrpc.getAuthenticateMethod(),
                     AuthenticateRequest.newBuilder()
@@ -561,11 +568,11 @@ public final class RpcClient implements AutoCloseable {
         }
 
         @Override
-        void end(Status status, boolean mayBeDone) {
+        void fail(Status status, boolean mayBeApplied) {
             if (EtcdError.of(status.getDescription()) == EtcdError.AUTH_NOT_ENABLED) {
                 result.complete("");
             } else {
-                super.end(status, mayBeDone);
+                super.fail(status, mayBeApplied);
             }
         }
     }

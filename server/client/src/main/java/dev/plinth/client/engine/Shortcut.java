@@ -7,8 +7,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes unary calls in the caller's thread, one at a time, for programs that would spend longer on
- * starting gRPC than on their calls. {@link RpcClient} still logs in and decides about retries.
+ * A shortcut around grpc-java: it makes unary calls directly, in the caller's thread and one at a
+ * time. This is for programs that would spend longer on starting grpc-java than on their calls.
+ * {@link RpcClient} still logs in and decides about retries.
  */
 public interface Shortcut extends AutoCloseable {
     /**
@@ -24,8 +25,8 @@ public interface Shortcut extends AutoCloseable {
      *
      * @param isRepeatable whether the call does no harm if it runs twice
      * @param deadline null for no time limit
-     * @return null to leave this call and all later ones to gRPC. A call that is not repeatable has
-     *     then certainly not been carried out
+     * @return null to leave this call and all later ones to gRPC. For a call that is not
+     *     repeatable, null guarantees that no server has carried it out
      */
     <Q, A> @Nullable Outcome<A> call(
             MethodDescriptor<Q, A> method,

@@ -45,15 +45,16 @@ public record TlsFiles(
      * @throws IOException if a file cannot be read
      * @throws GeneralSecurityException if a file has the wrong content
      */
-    public DialingSslContext context() throws IOException, GeneralSecurityException {
+    public DialingSslContext grpcContext() throws IOException, GeneralSecurityException {
         return new DialingSslContext(open(TlsProfile.Offer.GRPC), TlsFiles::warn);
     }
 
     /**
-     * Reads the files, for HTTP/1.1 requests such as {@code /metrics}. Fails like {@link #context}.
+     * Reads the files, for HTTP/1.1 requests such as {@code /metrics}. Fails like {@link
+     * #grpcContext}.
      */
-    public ReloadingTlsContext forPages() throws IOException, GeneralSecurityException {
-        return open(TlsProfile.Offer.USUAL);
+    public ReloadingTlsContext httpContext() throws IOException, GeneralSecurityException {
+        return open(TlsProfile.Offer.DEFAULT);
     }
 
     private ReloadingTlsContext open(TlsProfile.Offer offer)

@@ -18,7 +18,7 @@ final class TokenCache {
     }
 
     /** For clients without authentication. */
-    static final Source NOBODY = () -> CompletableFuture.completedFuture("");
+    static final Source NO_AUTHENTICATION = () -> CompletableFuture.completedFuture("");
 
     private final Source source;
 
@@ -38,11 +38,11 @@ final class TokenCache {
      * @param tasks runs the program's code. That code may block, and the thread that asks for a
      *     token may hold locks
      */
-    static Source supplied(Supplier<String> program, Executor tasks) {
+    static Source fromSupplier(Supplier<String> tokenSupplier, Executor tasks) {
         return () ->
                 CompletableFuture.supplyAsync(
                         () -> {
-                            String token = program.get();
+                            String token = tokenSupplier.get();
                             if (token == null) {
                                 throw new IllegalStateException("the program supplied no token");
                             }
@@ -80,9 +80,9 @@ final class TokenCache {
     }
 
     /**
-     * Returns a new token for a stream that is about to be opened. A stream cannot change its
-     * token, and servers check it for each request on the stream. Other calls use the present one
-     * until the new one arrives.
+     * Returns a new token for a stream that is about to be opened. The stream needs a token that
+     * stays valid for long, because it cannot change its token, and servers check it for each
+     * request. Other calls use the current token until the new one arrives.
      */
     CompletableFuture<String> fresh() {
         CompletableFuture<String> fetched;
@@ -91,9 +91,9 @@ final class TokenCache {
             if (known == null || !known.isDone() || known.isCompletedExceptionally()) {
                 return current();
             }
-            CompletableFuture<String> present = next;
-            if (present != null && !present.isDone()) {
-                return present;
+            CompletableFuture<String> pendingFetch = next;
+            if (pendingFetch != null && !pendingFetch.isDone()) {
+                return pendingFetch;
             }
             fetched = new CompletableFuture<>();
             next = fetched;
@@ -101,14 +101,14 @@ final class TokenCache {
         var _ =
                 fetched.whenComplete((_, failure) -> {
                     if (failure == null) {
-                        use(fetched);
+                        setLatest(fetched);
                     }
                 });
         fetch(fetched);
         return fetched;
     }
 
-    private synchronized void use(CompletableFuture<String> fetched) {
+    private synchronized void setLatest(CompletableFuture<String> fetched) {
         latest = fetched;
     }
 

@@ -36,9 +36,9 @@ final class TokenWaiters {
     }
 
     private void drain() {
-        for (Waiter next = next(/* isDrainer= */ false);
+        for (Waiter next = claimNext(/* hasSentPrevious= */ false);
                 next != null;
-                next = next(/* isDrainer= */ true)) {
+                next = claimNext(/* hasSentPrevious= */ true)) {
             next.proceed().run();
         }
     }
@@ -46,10 +46,11 @@ final class TokenWaiters {
     /**
      * Returns the first waiter if its token is done and no other thread is sending; otherwise null.
      *
-     * @param isDrainer whether the caller has just sent the previous waiter, which is now removed
+     * @param hasSentPrevious whether the caller has just sent the previous waiter, which this
+     *     method then removes
      */
-    private synchronized @Nullable Waiter next(boolean isDrainer) {
-        if (isDrainer) {
+    private synchronized @Nullable Waiter claimNext(boolean hasSentPrevious) {
+        if (hasSentPrevious) {
             waiters.remove();
         } else if (isDraining) {
             return null;

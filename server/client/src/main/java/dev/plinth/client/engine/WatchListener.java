@@ -40,7 +40,7 @@ public interface WatchListener {
     /**
      * The stream broke, and the multiplexer cannot open another one.
      *
-     * @param failure from {@link RpcClient.Failures}, or the argument of {@link
+     * @param failure from {@link RpcClient.FailureMapper}, or the argument of {@link
      *     WatchMultiplexer#close}
      */
     void failed(Throwable failure);

@@ -40,9 +40,10 @@ public final class WatchMultiplexer {
     private static final long PAUSE_MAX_NANOS = 100_000_000;
 
     /**
-     * How many watches of a stream get progress notifications that their programs did not ask for,
-     * so that a watch on a quiet key can resume at a recent revision. etcd drops notifications if a
-     * stream has more than 128 of them at a time, which would harm the watches that did ask.
+     * Up to this many watches of a stream request progress notifications even if the application
+     * has not asked for them. That lets a watch on a quiet key resume at a recent revision. There
+     * is a limit because etcd drops notifications if a stream has more than 128 at a time, which
+     * would harm the watches whose application did ask.
      */
     private static final int EXTRA_PROGRESS_WATCHES_MAX = 64;
 
@@ -57,10 +58,9 @@ public final class WatchMultiplexer {
     /** The watches on the current stream by id, including the one being created. */
     private final Map<Long, ResumableWatch> watches = new HashMap<>();
 
-    /** Watches to create on the server. */
-    private final Deque<ResumableWatch> waiting = new ArrayDeque<>();
+    private final Deque<ResumableWatch> watchesToCreate = new ArrayDeque<>();
 
-    private @Nullable ResumableWatch creating;
+    private @Nullable ResumableWatch watchBeingCreated;
     private @Nullable Stream stream;
     private boolean isOpening;
     private @Nullable Throwable closeReason;
@@ -102,7 +102,7 @@ public final class WatchMultiplexer {
     public ResumableWatch watch(WatchCreateRequest request, WatchListener listener) {
         ResumableWatch watch = new ResumableWatch(request, listener);
         synchronized (this) {
-            waiting.add(watch);
+            watchesToCreate.add(watch);
             proceed();
         }
         return watch;
@@ -113,9 +113,9 @@ public final class WatchMultiplexer {
         ResumableWatch.Stage stage = watch.stage();
         watch.end();
         switch (stage) {
-            case WAITING -> waiting.remove(watch);
+            case WAITING -> watchesToCreate.remove(watch);
             case ACTIVE -> cancelOnServer(watch);
-            // created() cancels it as soon as the server has confirmed it.
+            // handleCreated() cancels it as soon as the server has confirmed it.
             case CREATING -> {}
             case PARKED, ENDED -> {}
         }
@@ -133,7 +133,7 @@ public final class WatchMultiplexer {
         synchronized (this) {
             if (watch.stage() == ResumableWatch.Stage.PARKED) {
                 watch.rewind();
-                waiting.add(watch);
+                watchesToCreate.add(watch);
                 proceed();
             }
         }
@@ -142,7 +142,7 @@ public final class WatchMultiplexer {
     /** Asks the server up to which revision it has sent all changes. */
     public synchronized void requestProgress() {
         Stream open = stream;
-        wantsProgress = open == null && !waiting.isEmpty();
+        wantsProgress = open == null && !watchesToCreate.isEmpty();
         if (open != null) {
             pendingProgressRequests++;
             open.send(
@@ -176,39 +176,39 @@ public final class WatchMultiplexer {
             endAll(closeReason);
             return;
         }
-        if (isOpening || creating != null) {
+        if (isOpening || watchBeingCreated != null) {
             return;
         }
         Stream open = stream;
-        ResumableWatch next = waiting.peek();
+        ResumableWatch next = watchesToCreate.peek();
         if (next == null) {
             if (open != null && watches.isEmpty()) {
-                drop(open);
+                dropStream(open);
             }
         } else if (open == null) {
-            open();
+            openStream();
         } else {
-            waiting.remove();
-            creating = next;
+            watchesToCreate.remove();
+            watchBeingCreated = next;
             olderProgressRequests = pendingProgressRequests;
             WatchRequest.Builder create =
                     WatchRequest.newBuilder()
                             .setCreateRequest(
                                     next.startCreating(
                                             ++lastId,
-                                            /* reportsProgress= */ watches.size()
+                                            /* requestsProgress= */ watches.size()
                                                     < EXTRA_PROGRESS_WATCHES_MAX));
             watches.put(next.id(), next);
             open.send(create);
         }
     }
 
-    private void open() {
+    private void openStream() {
         isOpening = true;
-        var _ = rpc.streamToken().whenComplete(this::opened);
+        var _ = rpc.streamToken().whenComplete(this::openWithToken);
     }
 
-    private synchronized void opened(@Nullable String token, @Nullable Throwable failure) {
+    private synchronized void openWithToken(@Nullable String token, @Nullable Throwable failure) {
         isOpening = false;
         if (closeReason != null) {
             return;
@@ -226,12 +226,12 @@ public final class WatchMultiplexer {
                         ? new IllegalStateException("the program supplied none")
                         : RpcClient.unwrapped(failure);
         switch (Status.fromThrowable(cause).getCode()) {
-            case UNAVAILABLE, DEADLINE_EXCEEDED -> openLater();
+            case UNAVAILABLE, DEADLINE_EXCEEDED -> openStreamLater();
             default -> endAll(cause);
         }
     }
 
-    private void openLater() {
+    private void openStreamLater() {
         isOpening = true;
         CompletableFuture.delayedExecutor(pauseNanos, TimeUnit.NANOSECONDS, executor)
                 .execute(() -> {
@@ -246,10 +246,10 @@ public final class WatchMultiplexer {
     private void endAll(Throwable why) {
         Stream open = stream;
         if (open != null) {
-            drop(open);
+            dropStream(open);
         }
-        List<ResumableWatch> ended = List.copyOf(waiting);
-        waiting.clear();
+        List<ResumableWatch> ended = List.copyOf(watchesToCreate);
+        watchesToCreate.clear();
         for (ResumableWatch watch : ended) {
             watch.end();
             watch.listener().failed(why);
@@ -259,10 +259,10 @@ public final class WatchMultiplexer {
     /**
      * Discards the stream. Its watches wait for a new one, in the order in which they were created.
      */
-    private void drop(Stream old) {
+    private void dropStream(Stream old) {
         stream = null;
         old.cancel();
-        creating = null;
+        watchBeingCreated = null;
         pendingProgressRequests = 0;
         List<ResumableWatch> lost = new ArrayList<>(watches.values());
         watches.clear();
@@ -270,37 +270,37 @@ public final class WatchMultiplexer {
         for (ResumableWatch watch : lost) {
             if (watch.stage() != ResumableWatch.Stage.ENDED) {
                 watch.rewind();
-                waiting.addFirst(watch);
+                watchesToCreate.addFirst(watch);
             }
         }
     }
 
-    private synchronized void received(Stream from, WatchResponse response) {
+    private synchronized void handleResponse(Stream from, WatchResponse response) {
         if (from != stream) {
             return;
         }
         pauseNanos = PAUSE_FIRST_NANOS;
         if (response.getCreated()) {
-            created(from, response);
+            handleCreated(from, response);
         } else if (response.getCanceled()) {
-            cancelled(from, response);
+            handleCancelled(from, response);
         } else if (response.getWatchId() < 0) {
             // The response to a progress request concerns all watches.
             pendingProgressRequests = Math.max(0, pendingProgressRequests - 1);
             olderProgressRequests = Math.max(0, olderProgressRequests - 1);
             for (ResumableWatch watch : watches.values()) {
                 if (watch.stage() == ResumableWatch.Stage.ACTIVE) {
-                    watch.progressOfAll(response);
+                    watch.handleStreamProgress(response);
                 }
             }
         } else {
-            changedOrProgressed(response);
+            handleEventsOrProgress(response);
         }
     }
 
-    private void created(Stream from, WatchResponse response) {
-        ResumableWatch watch = creating;
-        creating = null;
+    private void handleCreated(Stream from, WatchResponse response) {
+        ResumableWatch watch = watchBeingCreated;
+        watchBeingCreated = null;
         if (watch == null) {
             return;
         }
@@ -312,22 +312,22 @@ public final class WatchMultiplexer {
             watches.put(watch.id(), watch);
         }
         if (response.getCanceled()) {
-            refused(from, watch, response);
+            handleRefusal(from, watch, response);
         } else if (watch.stage() == ResumableWatch.Stage.ENDED) {
             cancelOnServer(watch);
         } else {
             tokensRefused = 0;
-            watch.created(response, olderProgressRequests);
+            watch.handleCreated(response, olderProgressRequests);
         }
         proceed();
     }
 
-    private void cancelled(Stream from, WatchResponse response) {
+    private void handleCancelled(Stream from, WatchResponse response) {
         ResumableWatch watch = watches.get(response.getWatchId());
         if (watch == null) {
             return;
         }
-        refused(from, watch, response);
+        handleRefusal(from, watch, response);
         proceed();
     }
 
@@ -335,11 +335,11 @@ public final class WatchMultiplexer {
      * Ends a watch that the server refuses, unless its token was the reason. The token belongs to
      * the stream, so a new token needs a new stream, and all watches move to that one.
      */
-    private void refused(Stream from, ResumableWatch watch, WatchResponse response) {
+    private void handleRefusal(Stream from, ResumableWatch watch, WatchResponse response) {
         String reason = GoStatus.description(response.getCancelReason());
         if (rpc.mayTryOtherToken(reason) && tokensRefused < TOKEN_RETRIES_MAX) {
             tokensRefused++;
-            drop(from);
+            dropStream(from);
         } else {
             if (response.getCompactRevision() != 0) {
                 // The server keeps a watch whose revision was compacted, and would not respond to
@@ -354,13 +354,13 @@ public final class WatchMultiplexer {
         }
     }
 
-    private void changedOrProgressed(WatchResponse response) {
+    private void handleEventsOrProgress(WatchResponse response) {
         ResumableWatch watch = watches.get(response.getWatchId());
         if (watch == null || watch.stage() != ResumableWatch.Stage.ACTIVE) {
             return;
         }
         if (response.getEventsCount() == 0) {
-            watch.progress(response);
+            watch.handleProgress(response);
         } else if (!watch.deliver(response)) {
             cancelOnServer(watch);
             watch.park();
@@ -370,14 +370,14 @@ public final class WatchMultiplexer {
         }
     }
 
-    private synchronized void ended(Stream from, Status status) {
+    private synchronized void handleStreamEnd(Stream from, Status status) {
         if (from != stream) {
             return;
         }
-        drop(from);
+        dropStream(from);
         if (mayReopen(status)) {
-            if (!waiting.isEmpty()) {
-                openLater();
+            if (!watchesToCreate.isEmpty()) {
+                openStreamLater();
             }
         } else {
             endAll(rpc.failure(status));
@@ -403,7 +403,7 @@ public final class WatchMultiplexer {
         private final ClientCall<WatchRequest, WatchResponse> call;
 
         Stream(String token) {
-            call = rpc.open(WatchGrpc.getWatchMethod(), headers, token, this);
+            call = rpc.openStream(WatchGrpc.getWatchMethod(), headers, token, this);
             call.request(1);
         }
 
@@ -417,13 +417,13 @@ public final class WatchMultiplexer {
 
         @Override
         public void onMessage(WatchResponse message) {
-            received(this, message);
+            handleResponse(this, message);
             call.request(1);
         }
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            ended(this, RpcClient.understood(status));
+            handleStreamEnd(this, RpcClient.brokenConnectionAsUnavailable(status));
         }
     }
 }

@@ -72,8 +72,8 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
         private final String service;
         private final ServiceDirectory directory;
         private volatile @Nullable Listener2 listener;
-        private volatile @Nullable Thread follower;
-        private volatile @Nullable Instances instances;
+        private volatile @Nullable Thread watchThread;
+        private volatile @Nullable AddressPublisher publisher;
 
         Resolver(String service) {
             this.service = service;
@@ -87,39 +87,39 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
 
         @Override
         public void start(Listener2 channelListener) {
-            Instances found = new Instances(channelListener);
+            AddressPublisher newPublisher = new AddressPublisher(channelListener);
             listener = channelListener;
-            instances = found;
-            follower =
+            publisher = newPublisher;
+            watchThread =
                     Thread.ofVirtual()
                             .name("plinth-client-resolver")
-                            .start(() -> follow(channelListener, found));
+                            .start(() -> follow(channelListener, newPublisher));
         }
 
         /**
-         * Resolves the host names again, because their addresses may have changed, or starts
-         * following the instances again if an error has ended that. The channel calls this when it
-         * loses a connection, and some time after each error.
+         * Resolves the host names again, because their addresses may have changed. If an error has
+         * ended the watch, this restarts the watch instead. The channel calls this when it loses a
+         * connection, and some time after each error.
          */
         @Override
         public void refresh() {
             Listener2 channelListener = listener;
-            Thread last = follower;
-            Instances found = instances;
-            if (channelListener == null || last == null || found == null) {
+            Thread thread = watchThread;
+            AddressPublisher currentPublisher = publisher;
+            if (channelListener == null || thread == null || currentPublisher == null) {
                 return;
             }
-            if (last.isAlive()) {
+            if (thread.isAlive()) {
                 // Name lookups may block, and the channel's thread must not block.
-                Thread.ofVirtual().name("plinth-client-lookup").start(found::refresh);
+                Thread.ofVirtual().name("plinth-client-lookup").start(currentPublisher::refresh);
             } else {
                 start(channelListener);
             }
         }
 
-        private void follow(Listener2 channelListener, Instances found) {
+        private void follow(Listener2 channelListener, AddressPublisher sink) {
             try {
-                Mirror.follow(client, directory.keys(), found);
+                Mirror.follow(client, directory.keys(), sink);
             } catch (EtcdException.Cancelled _) {
                 // The resolver was shut down, or the client was closed.
             } catch (EtcdException e) {
@@ -132,15 +132,18 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
 
         @Override
         public void shutdown() {
-            Thread running = follower;
+            Thread running = watchThread;
             if (running != null) {
                 running.interrupt();
             }
         }
     }
 
-    /** Passes all instances to the channel after every change. Any thread may use it. */
-    private static final class Instances implements Mirror.Sink {
+    /**
+     * Passes the addresses of all instances to the channel after every change. Any thread may use
+     * it.
+     */
+    private static final class AddressPublisher implements Mirror.Sink {
         private final NameResolver.Listener2 listener;
         private final Map<Bytes, String> addresses = new TreeMap<>();
 
@@ -149,7 +152,7 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
          */
         private boolean isComplete;
 
-        Instances(NameResolver.Listener2 listener) {
+        AddressPublisher(NameResolver.Listener2 listener) {
             this.listener = listener;
         }
 

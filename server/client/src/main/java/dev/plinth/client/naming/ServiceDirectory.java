@@ -18,8 +18,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The addresses of a service's instances. The format is that of etcd's Go client: each instance has
- * a key {@code SERVICE/NAME} with a value like {@code {"Op":0,"Addr":"host:port","Metadata":null}}.
+ * Registers, removes and lists the addresses of a service's instances, which are stored as keys in
+ * the cluster. The format is that of etcd's Go client: each instance has a key {@code SERVICE/NAME}
+ * with a value like {@code {"Op":0,"Addr":"host:port","Metadata":null}}.
  */
 public final class ServiceDirectory {
     private static final String ADDRESS = "Addr";
@@ -60,7 +61,8 @@ public final class ServiceDirectory {
     public SortedMap<String, String> list() {
         SortedMap<String, String> found = new TreeMap<>();
         for (KeyValue item : client.kv().range(Range.of(keys())).items()) {
-            parseAddress(item.value()).ifPresent(address -> found.put(name(item.key()), address));
+            parseAddress(item.value())
+                    .ifPresent(address -> found.put(instanceName(item.key()), address));
         }
         return found;
     }
@@ -69,7 +71,7 @@ public final class ServiceDirectory {
         return KeyRange.prefix(prefix);
     }
 
-    String name(Bytes key) {
+    String instanceName(Bytes key) {
         return new String(key.from(prefix.size()).toByteArray(), StandardCharsets.UTF_8);
     }
 

@@ -19,13 +19,13 @@ public final class DoubleBarrier {
     private final Session session;
 
     /** The prefix of the keys of the sessions that have entered. */
-    private final Bytes members;
+    private final Bytes waitersPrefix;
 
-    /** The key that the last session to enter writes, which lets the others go on. */
-    private final Bytes ready;
+    /** The last session that enters writes this key, which lets the others go on. */
+    private final Bytes readyKey;
 
-    /** This session's key below {@link #members}. */
-    private final Bytes own;
+    /** This session's key below {@link #waitersPrefix}. */
+    private final Bytes ownKey;
 
     private final int count;
 
@@ -39,9 +39,9 @@ public final class DoubleBarrier {
             throw new IllegalArgumentException("count must be at least 1, not " + count);
         }
         this.session = session;
-        this.members = name.concat("/waiters/");
-        this.ready = name.concat("/ready");
-        this.own = members.concat(Long.toHexString(session.lease()));
+        this.waitersPrefix = name.concat("/waiters/");
+        this.readyKey = name.concat("/ready");
+        this.ownKey = waitersPrefix.concat(Long.toHexString(session.lease()));
         this.count = count;
     }
 
@@ -51,25 +51,25 @@ public final class DoubleBarrier {
      * @throws EtcdException if the cluster cannot be reached or the thread is interrupted
      */
     public void enter() {
-        var _ = session.client().kv().put(Put.of(own, Bytes.EMPTY).lease(session.lease()));
+        var _ = session.client().kv().put(Put.of(ownKey, Bytes.EMPTY).lease(session.lease()));
         // Use the key's create revision, and not that of this put, because an earlier call that
         // failed may have created the key.
         long enteredRevision =
                 session.client()
                         .kv()
-                        .range(Range.key(own))
+                        .range(Range.key(ownKey))
                         .first()
                         .map(KeyValue::createRevision)
                         .orElseThrow(SessionLostException::new);
-        RangeResult all = session.client().kv().range(Range.prefix(members).countOnly());
+        RangeResult all = session.client().kv().range(Range.prefix(waitersPrefix).countOnly());
         if (all.count() >= count) {
-            var _ = session.client().kv().put(Put.of(ready, Bytes.EMPTY));
+            var _ = session.client().kv().put(Put.of(readyKey, Bytes.EMPTY));
         } else {
             // Wait for a write of the ready key after this session entered. An older ready key is
             // left over from sessions that crashed before they could leave.
             awaitKeys(
-                    ready,
-                    Range.key(ready),
+                    readyKey,
+                    Range.key(readyKey),
                     found ->
                             found.first()
                                     .filter(key -> key.modRevision() > enteredRevision)
@@ -83,9 +83,12 @@ public final class DoubleBarrier {
      * @throws EtcdException if the cluster cannot be reached or the thread is interrupted
      */
     public void leave() {
-        var _ = session.client().kv().delete(own);
-        awaitKeys(members, Range.prefix(members).countOnly(), found -> found.count() == 0);
-        var _ = session.client().kv().delete(ready);
+        var _ = session.client().kv().delete(ownKey);
+        awaitKeys(
+                waitersPrefix,
+                Range.prefix(waitersPrefix).countOnly(),
+                found -> found.count() == 0);
+        var _ = session.client().kv().delete(readyKey);
     }
 
     /**

@@ -25,7 +25,8 @@ public final class Election {
 
     /**
      * Waits until this session leads. If the session already leads or waits, it keeps its place and
-     * only changes its value. Closing any {@link Leadership} that such calls return then resigns.
+     * only changes its value. The session then has several {@link Leadership} objects, and closing
+     * any of them resigns.
      *
      * @param value the value that others see for this leader
      * @throws SessionLostException if the session is lost while it waits
@@ -33,7 +34,7 @@ public final class Election {
      */
     public Leadership campaign(Bytes value) {
         return new Leadership(
-                SessionQueue.acquire(session, name, value, /* deadlineNanos= */ null)
+                AcquireAttempt.acquire(session, name, value, /* deadlineNanos= */ null)
                         .orElseThrow()
                         .asLeadership());
     }
@@ -56,10 +57,10 @@ public final class Election {
     /** The leadership of this session. It lasts until it is closed or the session is lost. */
     @SuppressWarnings("ClassCanBeStatic") // Adding static would change the released API.
     public final class Leadership implements AutoCloseable {
-        private final SessionQueue queue;
+        private final AcquireAttempt attempt;
 
-        private Leadership(SessionQueue queue) {
-            this.queue = queue;
+        private Leadership(AcquireAttempt attempt) {
+            this.attempt = attempt;
         }
 
         /**
@@ -68,30 +69,30 @@ public final class Election {
          * @throws IllegalStateException if this session no longer leads
          */
         public void proclaim(Bytes value) {
-            queue.proclaim(value);
+            attempt.proclaim(value);
         }
 
         /**
          * Whether the session has not resigned and is still alive, as far as this program knows.
          */
         public boolean isHeld() {
-            return queue.isHeld();
+            return attempt.isHeld();
         }
 
         /** A number that increases with every new leader. */
         public long fencingToken() {
-            return queue.place().createRevision();
+            return attempt.place().createRevision();
         }
 
         /** A transaction condition that holds only while this session leads. */
         public Cmp stillLeads() {
-            return queue.stillInQueue();
+            return attempt.stillInQueue();
         }
 
         /** Resigns, even if the thread is interrupted. */
         @Override
         public void close() {
-            queue.release();
+            attempt.release();
         }
     }
 }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * call {@link #close}.
  */
 public final class LeaderCursor implements AutoCloseable {
-    private final ListCursor contenders;
+    private final ListCursor contenderCursor;
 
     /** The keys of all contenders. The oldest one belongs to the leader. */
     private final Map<Bytes, KeyValue> contenderKeys = new HashMap<>();
@@ -29,8 +29,8 @@ public final class LeaderCursor implements AutoCloseable {
     /** Whether all pages of the list of contenders have arrived. */
     private boolean isComplete;
 
-    LeaderCursor(ListCursor contenders) {
-        this.contenders = contenders;
+    LeaderCursor(ListCursor contenderCursor) {
+        this.contenderCursor = contenderCursor;
     }
 
     /**
@@ -44,7 +44,7 @@ public final class LeaderCursor implements AutoCloseable {
      */
     public KeyValue next() {
         while (true) {
-            read(contenders.next());
+            apply(contenderCursor.next());
             Optional<KeyValue> leader = isComplete ? leader() : Optional.empty();
             if (leader.isPresent() && !leader.get().equals(lastDelivered)) {
                 lastDelivered = leader.get();
@@ -53,7 +53,7 @@ public final class LeaderCursor implements AutoCloseable {
         }
     }
 
-    private void read(ListSignal signal) {
+    private void apply(ListSignal signal) {
         switch (signal) {
             case ListSignal.Items list -> {
                 if (list.isFirst()) {
@@ -62,12 +62,12 @@ public final class LeaderCursor implements AutoCloseable {
                 list.items().forEach(item -> contenderKeys.put(item.key(), item));
                 isComplete = list.isLast();
             }
-            case ListSignal.Changes(var _, var changes) -> changes.forEach(this::read);
+            case ListSignal.Changes(var _, var changes) -> changes.forEach(this::apply);
             case ListSignal.Progress _ -> {}
         }
     }
 
-    private void read(WatchItem change) {
+    private void apply(WatchItem change) {
         switch (change) {
             case WatchItem.Put put -> contenderKeys.put(put.key(), put.now());
             case WatchItem.Delete delete -> contenderKeys.remove(delete.key());
@@ -82,6 +82,6 @@ public final class LeaderCursor implements AutoCloseable {
     /** Ends the cursor and wakes a waiting reader. */
     @Override
     public void close() {
-        contenders.close();
+        contenderCursor.close();
     }
 }

@@ -9,9 +9,9 @@ import dev.plinth.client.PlinthClient;
 import dev.plinth.client.WatchItem;
 
 /**
- * Copies keys to another place: first all items at one revision, page by page, then every later
- * change, exactly once and in order. If history is compacted before it was read, the copy starts
- * again from the beginning.
+ * Copies keys to a {@link Sink} that the caller implements: first all items at one revision, page
+ * by page, then every later change, exactly once and in order. If history is compacted before it
+ * was read, the copy starts again from the beginning.
  */
 public final class Mirror {
     /** The target of the copy. The thread that runs {@link Mirror#follow} calls it. */

@@ -43,24 +43,24 @@ public final class Mutex {
     }
 
     private Optional<Held> acquire(@Nullable Long deadlineNanos) {
-        return SessionQueue.acquire(session, name, /* proposal= */ null, deadlineNanos)
+        return AcquireAttempt.acquire(session, name, /* leaderValue= */ null, deadlineNanos)
                 .map(Held::new);
     }
 
     /** The held lock. It lasts until it is closed or the session is lost. */
     @SuppressWarnings("ClassCanBeStatic") // Adding static would change the released API.
     public final class Held implements AutoCloseable {
-        private final SessionQueue queue;
+        private final AcquireAttempt attempt;
 
-        private Held(SessionQueue queue) {
-            this.queue = queue;
+        private Held(AcquireAttempt attempt) {
+            this.attempt = attempt;
         }
 
         /**
          * Whether this is not closed and the session is still alive, as far as this program knows.
          */
         public boolean isHeld() {
-            return queue.isHeld();
+            return attempt.isHeld();
         }
 
         /**
@@ -68,23 +68,23 @@ public final class Mutex {
          * requests from former holders.
          */
         public long fencingToken() {
-            return queue.place().createRevision();
+            return attempt.place().createRevision();
         }
 
         /** A transaction condition that holds only while the lock is held. */
         public Cmp stillHeld() {
-            return queue.stillInQueue();
+            return attempt.stillInQueue();
         }
 
         /** The key that represents this hold on the lock. */
         public Bytes key() {
-            return queue.key();
+            return attempt.key();
         }
 
         /** Gives up this hold on the lock, even if the thread is interrupted. */
         @Override
         public void close() {
-            queue.release();
+            attempt.release();
         }
     }
 }

@@ -11,13 +11,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Counts the users of a session's key in each lock or election. A session has a single key in each
  * queue, which all its waiting and holding threads share. So only the last user may delete the key.
- * Each user is a {@link SessionQueue}. Thread-safe.
+ * Each user is an {@link AcquireAttempt}. Thread-safe.
  */
 final class QueueKeyRefCounts {
     /** The state that the users of one key share. Its monitor guards the fields. */
-    static final class Shared {
+    static final class SharedKey {
         /** Held while the last user deletes the key. */
-        private final Lock leaving = new ReentrantLock();
+        private final Lock deletionLock = new ReentrantLock();
 
         private int users;
 
@@ -34,8 +34,11 @@ final class QueueKeyRefCounts {
          */
         @Nullable Bytes uncertainValue;
 
-        /** The one user that holds the leadership, however many campaigns the session has won. */
-        @Nullable SessionQueue leadership;
+        /**
+         * The user that holds the leadership. There is at most one, even if several campaigns of
+         * the session have won.
+         */
+        @Nullable AcquireAttempt leadership;
 
         /** Changes the number of users, and returns the new number. A change of 0 only reads it. */
         private synchronized int addUsers(int change) {
@@ -44,37 +47,37 @@ final class QueueKeyRefCounts {
         }
     }
 
-    private final Map<Bytes, Shared> byName = new ConcurrentHashMap<>();
+    private final Map<Bytes, SharedKey> byName = new ConcurrentHashMap<>();
 
     /** Adds a user. If the key is being deleted, this waits, so that the user creates a new one. */
-    Shared join(Bytes name) {
-        Shared shared =
+    SharedKey addUser(Bytes name) {
+        SharedKey shared =
                 byName.compute(
                         name,
                         (_, present) -> {
-                            Shared used = present == null ? new Shared() : present;
+                            SharedKey used = present == null ? new SharedKey() : present;
                             int _ = used.addUsers(1);
                             return used;
                         });
         // The lock is only taken to wait for a deletion in progress.
-        shared.leaving.lock();
+        shared.deletionLock.lock();
         try {
             return shared;
         } finally {
-            shared.leaving.unlock();
+            shared.deletionLock.unlock();
         }
     }
 
     /** Removes a user. If it is the last one, runs {@code deleteKey} first. */
-    void quit(Bytes name, Shared shared, Runnable deleteKey) {
-        shared.leaving.lock();
+    void removeUser(Bytes name, SharedKey shared, Runnable deleteKey) {
+        shared.deletionLock.lock();
         try {
             if (shared.addUsers(0) == 1) {
                 deleteKey.run();
             }
         } finally {
             byName.compute(name, (_, _) -> shared.addUsers(-1) == 0 ? null : shared);
-            shared.leaving.unlock();
+            shared.deletionLock.unlock();
         }
     }
 }

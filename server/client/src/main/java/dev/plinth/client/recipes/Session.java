@@ -23,18 +23,22 @@ public final class Session implements AutoCloseable {
 
     private final PlinthClient client;
     private final Lease lease;
-    private final KeepAlive alive;
+    private final KeepAlive keepAlive;
 
     /** The watches of threads that wait for a lock or an election. They end with the session. */
-    private final Set<WatchCursor> waiting = ConcurrentHashMap.newKeySet();
+    private final Set<WatchCursor> openWatches = ConcurrentHashMap.newKeySet();
 
+    /**
+     * Counts the users of each key with which this session waits for or holds a lock or a
+     * leadership.
+     */
     private final QueueKeyRefCounts queueKeys = new QueueKeyRefCounts();
 
     private Session(PlinthClient client, Lease lease) {
         this.client = client;
         this.lease = lease;
-        this.alive = lease.keepAlive();
-        alive.onLost(_ -> waiting.forEach(WatchCursor::close));
+        this.keepAlive = lease.keepAlive();
+        keepAlive.onLost(_ -> openWatches.forEach(WatchCursor::close));
     }
 
     /**
@@ -65,7 +69,7 @@ public final class Session implements AutoCloseable {
 
     /** Whether the session is still alive, as far as this program knows. */
     public boolean isAlive() {
-        return alive.isAlive();
+        return keepAlive.isAlive();
     }
 
     /**
@@ -73,7 +77,7 @@ public final class Session implements AutoCloseable {
      * describes on which threads dependent stages run.
      */
     public CompletableFuture<LossReason> lost() {
-        return alive.lost();
+        return keepAlive.lost();
     }
 
     /**
@@ -81,7 +85,7 @@ public final class Session implements AutoCloseable {
      */
     WatchCursor watch(WatchSpec spec) {
         WatchCursor watch = client.watches().open(spec);
-        waiting.add(watch);
+        openWatches.add(watch);
         if (!isAlive()) {
             watch.close();
         }
@@ -93,7 +97,7 @@ public final class Session implements AutoCloseable {
     }
 
     void closeWatch(WatchCursor watch) {
-        waiting.remove(watch);
+        openWatches.remove(watch);
         watch.close();
     }
 
@@ -109,7 +113,7 @@ public final class Session implements AutoCloseable {
 
     /** Stops renewing but does not revoke the lease. The lease and its keys expire. */
     public void orphan() {
-        alive.close();
+        keepAlive.close();
     }
 
     /**
@@ -118,9 +122,9 @@ public final class Session implements AutoCloseable {
      */
     @Override
     public void close() {
-        alive.close();
+        keepAlive.close();
         try {
-            Uninterrupted.run(lease::revoke);
+            Uninterruptibly.run(lease::revoke);
         } catch (EtcdException.LeaseNotFound
                 | EtcdException.Unavailable
                 | EtcdException.Cancelled _) {

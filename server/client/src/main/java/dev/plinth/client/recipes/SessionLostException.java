@@ -1,6 +1,9 @@
 package dev.plinth.client.recipes;
 
-/** The session was lost while it waited, and with it its place in the queue. */
+/**
+ * The session's lease was lost while the caller waited in a queue, such as that of a lock. The
+ * caller has therefore lost its place in the queue.
+ */
 public final class SessionLostException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

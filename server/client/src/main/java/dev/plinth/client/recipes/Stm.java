@@ -44,17 +44,17 @@ public final class Stm {
      *     have been applied
      */
     public <T> T transact(Function<Tx, T> body) {
-        Map<Bytes, Optional<KeyValue>> known = Map.of();
+        Map<Bytes, Optional<KeyValue>> prefetched = Map.of();
         long revision = 0;
         while (true) {
-            Tx tx = new Tx(known, revision);
+            Tx tx = new Tx(prefetched, revision);
             T result = body.apply(tx);
-            TxnResult done = tx.commit();
-            if (done.succeeded()) {
+            TxnResult commitResult = tx.commit();
+            if (commitResult.succeeded()) {
                 return result;
             }
-            known = tx.prefetchedFrom(done);
-            revision = known.isEmpty() ? 0 : done.header().revision();
+            prefetched = tx.prefetchedFrom(commitResult);
+            revision = prefetched.isEmpty() ? 0 : commitResult.header().revision();
         }
     }
 

@@ -102,9 +102,9 @@ public final class WorkQueue {
             Bytes key = least.get().key();
             // Not Bytes.utf8, which throws if someone else's key is not text.
             String rest = new String(key.from(prefix.size()).toByteArray(), StandardCharsets.UTF_8);
-            Matcher own = PRIORITY.matcher(rest);
-            if (own.lookingAt()) {
-                return Optional.of(own.group(1));
+            Matcher priority = PRIORITY.matcher(rest);
+            if (priority.lookingAt()) {
+                return Optional.of(priority.group(1));
             }
             // Continue with the smallest key after this one.
             from = key.concat("\0");
@@ -127,8 +127,8 @@ public final class WorkQueue {
      */
     public Bytes take() {
         while (true) {
-            // Only the revision is needed. The watch starts there, so it misses no value that is
-            // added after poll().
+            // Read only the current revision. The watch starts right after it, so it misses no
+            // value that is added after poll().
             RangeResult before = client.kv().range(Range.prefix(prefix).countOnly());
             Optional<Bytes> value = poll();
             if (value.isPresent()) {

@@ -54,30 +54,30 @@ final class Alerts {
                     "decrypt_error", "error decrypting message",
                     "decode_error", "error decoding message");
 
-    /** How Go's message for an alert of the other side begins. Runbooks search for it. */
-    static final String REMOTE = "remote error: tls: ";
+    /** The prefix of Go's message for a received alert. Runbooks search for it. */
+    static final String REMOTE_ERROR_PREFIX = "remote error: tls: ";
 
     private Alerts() {}
 
     /**
      * Returns Go's text if an engine's message reports an alert, and otherwise the message itself.
      */
-    static String inGosWords(String message) {
+    static String toGoMessage(String message) {
         Matcher received = RECEIVED.matcher(message);
         if (!received.find()) {
             return message;
         }
         String alert = received.group(received.group(1) == null ? 2 : 1).toLowerCase(Locale.ROOT);
-        return REMOTE + NAMES.getOrDefault(alert, alert.replace('_', ' '));
+        return REMOTE_ERROR_PREFIX + NAMES.getOrDefault(alert, alert.replace('_', ' '));
     }
 
     /** The exception that a server must throw to refuse a client's certificate with Go's alert. */
-    static CertificateException ofServer(CertificateException refusal, SSLEngine engine) {
-        String rule = String.valueOf(refusal.getMessage());
-        if (rule.startsWith(RefusedCertificate.EXPIRED)) {
+    static CertificateException refusalByServer(CertificateException refusal, SSLEngine engine) {
+        String reason = String.valueOf(refusal.getMessage());
+        if (reason.startsWith(RefusedCertificate.EXPIRED)) {
             return withErrorNumber(EXPIRED, refusal, engine);
         }
-        boolean isUnknownAuthority = rule.startsWith(RefusedCertificate.UNKNOWN_AUTHORITY);
+        boolean isUnknownAuthority = reason.startsWith(RefusedCertificate.UNKNOWN_AUTHORITY);
         return withErrorNumber(isUnknownAuthority ? NO_ISSUER : REJECTED, refusal, engine);
     }
 
@@ -85,7 +85,7 @@ final class Alerts {
      * The exception that a client must throw to refuse a server's certificate. Go's clients send
      * {@code bad_certificate} for every reason.
      */
-    static CertificateException ofClient(CertificateException refusal, SSLEngine engine) {
+    static CertificateException refusalByClient(CertificateException refusal, SSLEngine engine) {
         return withErrorNumber(REJECTED, refusal, engine);
     }
 

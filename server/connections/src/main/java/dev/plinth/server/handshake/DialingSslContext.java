@@ -36,13 +36,13 @@ public final class DialingSslContext extends SslContext {
 
     private static final Pattern WITH_PORT = Pattern.compile("([^:]*):(\\d{1,5})");
 
-    private final ReloadingTlsContext side;
+    private final ReloadingTlsContext reloadingContext;
 
     /**
      * The context that the files gave when this object was created. It is only used for the getters
      * of cipher suites, ALPN and sessions.
      */
-    private final SslContext first;
+    private final SslContext initialContext;
 
     private final Consumer<String> onFailure;
     private volatile Runnable onFallback = () -> {};
@@ -53,14 +53,14 @@ public final class DialingSslContext extends SslContext {
     /**
      * Creates the context.
      *
-     * @param side reads the certificate files, and makes the Netty contexts to which this one
-     *     delegates
+     * @param reloadingContext reads the certificate files, and makes the Netty contexts to which
+     *     this one delegates
      * @param onFailure is told why a server cannot be reached, but only when the reason changes
      */
-    public DialingSslContext(ReloadingTlsContext side, Consumer<String> onFailure)
+    public DialingSslContext(ReloadingTlsContext reloadingContext, Consumer<String> onFailure)
             throws SSLException {
-        this.side = side;
-        this.first = side.context(/* host= */ "");
+        this.reloadingContext = reloadingContext;
+        this.initialContext = reloadingContext.context(/* host= */ "");
         this.onFailure = onFailure;
     }
 
@@ -73,8 +73,8 @@ public final class DialingSslContext extends SslContext {
         onFallback = reconnect;
     }
 
-    public ReloadingTlsContext side() {
-        return side;
+    public ReloadingTlsContext reloadingContext() {
+        return reloadingContext;
     }
 
     /** Why servers cannot be reached at present, one message for each. */
@@ -86,21 +86,21 @@ public final class DialingSslContext extends SslContext {
      * Adds a handler to a new connection that records the outcome of its handshake. The TLS handler
      * may be added later. Returns the connection.
      */
-    public <C extends Channel> C watch(C connection) {
-        connection.pipeline().addFirst(new AwaitsHandler());
+    public <C extends Channel> C observeHandshake(C connection) {
+        connection.pipeline().addFirst(new ObserverInstaller());
         return connection;
     }
 
     @Override
     public SSLEngine newEngine(ByteBufAllocator alloc, String host, int port) {
         // gRPC passes host and port together if java.net.URI cannot separate them, as in etcd_1:1.
-        Matcher both = WITH_PORT.matcher(host);
-        if (port < 0 && both.matches()) {
-            return newEngine(alloc, both.group(1), Integer.parseInt(both.group(2)));
+        Matcher hostAndPort = WITH_PORT.matcher(host);
+        if (port < 0 && hostAndPort.matches()) {
+            return newEngine(alloc, hostAndPort.group(1), Integer.parseInt(hostAndPort.group(2)));
         }
         String name = host.isEmpty() ? "localhost" : host;
         try {
-            return side.context(name + ":" + port).newEngine(alloc, name, port);
+            return reloadingContext.context(name + ":" + port).newEngine(alloc, name, port);
         } catch (SSLException e) {
             throw new UncheckedIOException(e);
         }
@@ -118,30 +118,33 @@ public final class DialingSslContext extends SslContext {
 
     @Override
     public List<String> cipherSuites() {
-        return first.cipherSuites();
+        return initialContext.cipherSuites();
     }
 
     @Override
     @SuppressWarnings("deprecation") // gRPC looks here for HTTP/2
     public io.netty.handler.ssl.ApplicationProtocolNegotiator applicationProtocolNegotiator() {
-        return first.applicationProtocolNegotiator();
+        return initialContext.applicationProtocolNegotiator();
     }
 
     @Override
     public SSLSessionContext sessionContext() {
-        return first.sessionContext();
+        return initialContext.sessionContext();
     }
 
-    private void recordFailure(String server, Throwable cause) {
+    private void reportFailure(String server, Throwable cause) {
         String reason = HandshakeErrors.ofHandshake(cause);
-        if (reason.startsWith(Alerts.REMOTE)) {
-            Identity own = side.identity();
-            RefusedCertificate flaw = own == null ? null : side.flaw(own);
+        if (reason.startsWith(Alerts.REMOTE_ERROR_PREFIX)) {
+            Identity clientIdentity = reloadingContext.identity();
+            RefusedCertificate flaw =
+                    clientIdentity == null
+                            ? null
+                            : reloadingContext.expectedRefusal(clientIdentity);
             reason =
                     "the server refused the handshake (%s), and its log says why; client certificate: %s%s"
                             .formatted(
                                     reason,
-                                    own == null ? "none" : own,
+                                    clientIdentity == null ? "none" : clientIdentity,
                                     flaw == null ? "" : "; " + flaw.getMessage());
         }
         // Port 0 stands for a Unix socket, and is left out.
@@ -157,10 +160,10 @@ public final class DialingSslContext extends SslContext {
     }
 
     /**
-     * Waits for the server's first bytes, by which time the TLS handler exists, and then adds an
-     * {@link Outcome} behind that handler.
+     * Waits for the server's first bytes, by which time the TLS handler exists, and then adds a
+     * {@link HandshakeObserver} behind that handler.
      */
-    private final class AwaitsHandler extends ChannelInboundHandlerAdapter {
+    private final class ObserverInstaller extends ChannelInboundHandlerAdapter {
         @Override
         public void channelRead(ChannelHandlerContext ctx, Object message) {
             ChannelHandlerContext tls = ctx.pipeline().context(SslHandler.class);
@@ -169,7 +172,7 @@ public final class DialingSslContext extends SslContext {
                         .addAfter(
                                 tls.name(),
                                 /* name= */ null,
-                                new Outcome(((SslHandler) tls.handler()).engine()))
+                                new HandshakeObserver(((SslHandler) tls.handler()).engine()))
                         .remove(this);
             }
             ctx.fireChannelRead(message);
@@ -181,7 +184,7 @@ public final class DialingSslContext extends SslContext {
      * because in TLS 1.3 a server refuses a certificate only after the client's handshake has
      * succeeded.
      */
-    private final class Outcome extends ChannelInboundHandlerAdapter {
+    private final class HandshakeObserver extends ChannelInboundHandlerAdapter {
         /**
          * The server's host and port, as passed to {@link #newEngine}. The connection's address may
          * be that of a proxy.
@@ -192,7 +195,7 @@ public final class DialingSslContext extends SslContext {
         private boolean isEstablished;
         private boolean hasFailed;
 
-        Outcome(SSLEngine engine) {
+        HandshakeObserver(SSLEngine engine) {
             this.server = engine.getPeerHost() + ":" + engine.getPeerPort();
             this.engine = engine;
         }
@@ -209,7 +212,7 @@ public final class DialingSslContext extends SslContext {
             if (event instanceof SslHandshakeCompletionEvent handshake) {
                 if (handshake.isSuccess()) {
                     isEstablished = true;
-                    side.fallbacks().succeeded(server, engine);
+                    reloadingContext.fallbacks().recordSuccess(server, engine);
                 } else {
                     handleFailure(ctx, handshake.cause());
                 }
@@ -224,15 +227,16 @@ public final class DialingSslContext extends SslContext {
         }
 
         private void handleFailure(ChannelHandlerContext ctx, Throwable cause) {
-            if (hasFailed || HandshakeErrors.find(cause, SSLException.class) == null) {
+            if (hasFailed || HandshakeErrors.findCause(cause, SSLException.class) == null) {
                 return;
             }
             hasFailed = true;
-            // failed() returns true if the next attempt may succeed with the other engine.
-            if (!isEstablished && side.fallbacks().failed(server, engine, cause)) {
+            // recordFailure() returns true if the next attempt may succeed with the other engine.
+            if (!isEstablished
+                    && reloadingContext.fallbacks().recordFailure(server, engine, cause)) {
                 ctx.channel().closeFuture().addListener(_ -> ctx.executor().execute(onFallback));
             } else {
-                recordFailure(server, cause);
+                reportFailure(server, cause);
             }
         }
     }

@@ -14,8 +14,8 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 
 /**
- * Remembers the hosts whose connections must use the JDK's TLS engine, because their certificate
- * may not suit BoringSSL. A handshake cannot change engines halfway, and when BoringSSL fails we
+ * Remembers the hosts whose connections must use the JDK's TLS engine, because BoringSSL may not
+ * support their certificate. A handshake cannot change engines halfway, and when BoringSSL fails we
  * have not seen the certificate. So after a failure we only guess that the certificate was the
  * cause, and use the JDK's engine for a few minutes. A wrong guess only costs speed, since both
  * engines have the same verifier.
@@ -34,28 +34,28 @@ public final class EngineFallbacks {
     private final InstantSource clock;
 
     /** Until when each host gets the JDK's engine. The oldest entry is first. */
-    private final SequencedMap<String, Instant> until = new LinkedHashMap<>();
+    private final SequencedMap<String, Instant> jdkEngineUntil = new LinkedHashMap<>();
 
     EngineFallbacks(InstantSource clock) {
         this.clock = clock;
     }
 
     /** Whether connections with the host must use the JDK's engine at present. */
-    synchronized boolean contains(String host) {
-        return clock.instant().isBefore(until.getOrDefault(host, Instant.MIN));
+    synchronized boolean needsJdkEngine(String host) {
+        return clock.instant().isBefore(jdkEngineUntil.getOrDefault(host, Instant.MIN));
     }
 
     /** Notes a failed handshake. Returns whether the next one may succeed with the other engine. */
-    public boolean failed(String host, SSLEngine engine, Throwable cause) {
-        SSLException failure = HandshakeErrors.find(cause, SSLException.class);
+    public boolean recordFailure(String host, SSLEngine engine, Throwable cause) {
+        SSLException failure = HandshakeErrors.findCause(cause, SSLException.class);
         if (TlsEngine.of(engine) == TlsEngine.JDK
                 || failure == null
                 || failure instanceof NotSslRecordException
                 || failure instanceof SslHandshakeTimeoutException
-                || HandshakeErrors.find(cause, RefusedCertificate.class) != null) {
+                || HandshakeErrors.findCause(cause, RefusedCertificate.class) != null) {
             return false;
         }
-        put(host, clock.instant().plus(FALLBACK_DURATION));
+        useJdkEngineUntil(host, clock.instant().plus(FALLBACK_DURATION));
         return true;
     }
 
@@ -63,22 +63,22 @@ public final class EngineFallbacks {
      * Notes a successful handshake. If its certificate really does not suit BoringSSL, the host
      * keeps the JDK's engine from now on.
      */
-    public void succeeded(String host, SSLEngine engine) {
+    public void recordSuccess(String host, SSLEngine engine) {
         try {
             if (TlsEngine.of(engine) == TlsEngine.JDK
                     && !TlsEngine.suitsBoringSsl(
                             (X509Certificate) engine.getSession().getPeerCertificates()[0])) {
-                put(host, Instant.MAX);
+                useJdkEngineUntil(host, Instant.MAX);
             }
         } catch (SSLPeerUnverifiedException _) {
             // The other side has shown no certificate.
         }
     }
 
-    private synchronized void put(String host, Instant end) {
-        until.putLast(host, end);
-        if (until.size() > HOSTS_MAX) {
-            until.pollFirstEntry();
+    private synchronized void useJdkEngineUntil(String host, Instant end) {
+        jdkEngineUntil.putLast(host, end);
+        if (jdkEngineUntil.size() > HOSTS_MAX) {
+            jdkEngineUntil.pollFirstEntry();
         }
     }
 }

@@ -55,7 +55,7 @@ public final class HandshakeErrors {
      * this takes the innermost message, unless a certificate was refused.
      */
     public static String ofHandshake(Throwable failure) {
-        RefusedCertificate refused = find(failure, RefusedCertificate.class);
+        RefusedCertificate refused = findCause(failure, RefusedCertificate.class);
         Throwable inner = failure;
         for (Throwable next = failure; next != null; next = next.getCause()) {
             inner = next.getMessage() == null ? inner : next;
@@ -67,11 +67,11 @@ public final class HandshakeErrors {
         }
         return message == null
                 ? "the connection was closed during the handshake"
-                : Alerts.inGosWords(message);
+                : Alerts.toGoMessage(message);
     }
 
     /** The first exception of a type among a failure and its causes; null if there is none. */
-    static <T extends Throwable> @Nullable T find(Throwable failure, Class<T> type) {
+    static <T extends Throwable> @Nullable T findCause(Throwable failure, Class<T> type) {
         for (Throwable next = failure; next != null; next = next.getCause()) {
             if (type.isInstance(next)) {
                 return type.cast(next);

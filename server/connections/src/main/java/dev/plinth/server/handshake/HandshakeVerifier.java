@@ -26,9 +26,9 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
      * The verifier with which a listener checks its clients. It also runs when a client resumes a
      * session, because the client's certificate may have expired since.
      */
-    static final class OfClients extends HandshakeVerifier
+    static final class ClientVerifier extends HandshakeVerifier
             implements ResumableX509ExtendedTrustManager {
-        OfClients(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
+        ClientVerifier(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
             super(authorities, trust, clock);
         }
 
@@ -56,13 +56,13 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
     }
 
     /** Checks the chain and the allowed names, and returns the first certificate of the chain. */
-    private X509Certificate verify(X509Certificate[] shown, Purpose purpose)
+    private X509Certificate verify(X509Certificate[] presentedChain, Purpose purpose)
             throws CertificateException {
         List<X509Certificate> chain = new ArrayList<>();
-        for (X509Certificate one : shown) {
+        for (X509Certificate certificate : presentedChain) {
             // Parse it again, because an engine may pass its own wrapper classes. That is cheap,
             // since the JDK caches what it has parsed.
-            chain.add(PemKeys.certificate(one.getEncoded()));
+            chain.add(PemKeys.certificate(certificate.getEncoded()));
         }
         if (chain.isEmpty()) {
             throw new CertificateException("tls: no certificate was provided");
@@ -75,17 +75,18 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
     private void checkAllowed(X509Certificate certificate) throws RefusedCertificate {
         if (!trust.allows(CertificateNames.of(certificate))) {
             throw new RefusedCertificate(
-                    "client certificate authentication failed: " + trust.demand(), certificate);
+                    "client certificate authentication failed: " + trust.refusalReason(),
+                    certificate);
         }
     }
 
     /** Fails unless the chain is trusted and its first certificate is valid for the host. */
-    public void verifyServer(X509Certificate[] shown, @Nullable String host)
+    public void verifyServer(X509Certificate[] presentedChain, @Nullable String host)
             throws CertificateException {
         if (host == null) {
             throw new CertificateException("tls: the server's name is not known");
         }
-        CertificateNames.requireHost(verify(shown, Purpose.SERVER), host);
+        CertificateNames.requireHost(verify(presentedChain, Purpose.SERVER), host);
     }
 
     @Override
@@ -98,10 +99,10 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
                     engine.getPeerPort() == 0
                             && chain.length > 0
                             && CertificateNames.of(PemKeys.certificate(chain[0].getEncoded()))
-                                    .isOf("localhost");
+                                    .isValidFor("localhost");
             verifyServer(chain, isLocal ? "localhost" : engine.getPeerHost());
         } catch (CertificateException refusal) {
-            throw Alerts.ofClient(refusal, engine);
+            throw Alerts.refusalByClient(refusal, engine);
         }
     }
 
@@ -124,7 +125,7 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
         try {
             checkClientTrusted(chain, method);
         } catch (CertificateException refusal) {
-            throw Alerts.ofServer(refusal, engine);
+            throw Alerts.refusalByServer(refusal, engine);
         }
     }
 
@@ -141,8 +142,9 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
     }
 
     /**
-     * Returns the CAs that a server names to its clients, so that they can choose a certificate.
-     * With the system's CAs, the list is empty, which lets a client choose any.
+     * Returns the CAs that a server names to its clients, so that they can choose a certificate. If
+     * the server trusts the system's CAs, the list is empty, which lets a client choose any
+     * certificate.
      */
     @Override
     public X509Certificate[] getAcceptedIssuers() {

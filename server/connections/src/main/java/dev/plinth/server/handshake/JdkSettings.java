@@ -4,9 +4,9 @@ import java.security.Provider;
 import java.security.Security;
 
 /**
- * Settings that the JDK's TLS engine only has for a whole process. Plinth's programs apply them
- * before their first use of TLS. Plinth's libraries do not apply them, because the process belongs
- * to another program.
+ * Settings of the JDK's TLS engine that can only be set for the whole process. Plinth's programs
+ * apply them before their first use of TLS. Plinth's libraries do not apply them, because the
+ * process belongs to another program.
  */
 public final class JdkSettings {
     /**
@@ -37,10 +37,10 @@ public final class JdkSettings {
     }
 
     /**
-     * Keeps Netty from loading Bouncy Castle, if {@link #apply} has run. Before Netty uses the
-     * JDK's engine, it creates Bouncy Castle's security provider if it finds the jar, unless a
-     * provider with that name exists. That would hold up a socket's thread for seconds, and we use
-     * nothing of it, so an empty provider takes the name.
+     * Keeps Netty from loading Bouncy Castle, if {@link #apply} has run. If Netty finds that jar,
+     * it creates the security provider "BC" before it uses the JDK's engine. That would hold up a
+     * socket's thread for seconds, and we do not use the provider. Netty skips this step if a
+     * provider with that name exists, so we register an empty one.
      */
     static void keepBouncyCastleUnloaded() {
         if (Boolean.getBoolean(APPLIED) && Security.getProvider("BC") == null) {

@@ -5,16 +5,16 @@ import dev.plinth.server.x509.Identity;
 import java.nio.file.Path;
 
 /**
- * A listener that is told whether a {@link ReloadingTlsContext} has accepted or refused a change of
- * its certificate, key or CA files. Called on the thread that sets up a connection.
+ * Is told when a {@link ReloadingTlsContext} accepts or refuses a change of its certificate, key or
+ * CA files. Called on the thread that sets up a connection.
  */
 public interface ReloadListener {
     /** New connections use this certificate. */
-    default void renewed(Identity identity) {}
+    default void onCertificateRenewed(Identity identity) {}
 
     /** New connections are checked against these CAs. */
-    default void reloaded(Authorities authorities) {}
+    default void onAuthoritiesReloaded(Authorities authorities) {}
 
     /** A changed certificate, key or CA file is unusable, so its previous content stays in use. */
-    void refused(Path file, String reason);
+    void onFileRefused(Path file, String reason);
 }

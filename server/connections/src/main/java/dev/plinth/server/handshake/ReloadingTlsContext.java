@@ -28,17 +28,17 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReloadingTlsContext {
     /** The contexts for one state of the files. Each is made when it is first needed. */
-    private record Made(
+    private record CachedContexts(
             @Nullable Identity identity,
             Authorities authorities,
             Map<TlsEngine, SslContext> contexts) {}
 
     private final TlsProfile profile;
     private final InstantSource clock;
-    private final @Nullable WatchedFiles<Identity> identity;
-    private final @Nullable WatchedFiles<Authorities> authorities;
+    private final @Nullable WatchedFiles<Identity> identityFiles;
+    private final @Nullable WatchedFiles<Authorities> authorityFiles;
     private final EngineFallbacks fallbacks;
-    private @Nullable Made cache;
+    private @Nullable CachedContexts cache;
 
     /**
      * Reads the files.
@@ -46,7 +46,7 @@ public final class ReloadingTlsContext {
      * @throws IOException if a file cannot be read
      * @throws GeneralSecurityException if a file has the wrong content
      */
-    public ReloadingTlsContext(TlsProfile profile, InstantSource clock, ReloadListener renewals)
+    public ReloadingTlsContext(TlsProfile profile, InstantSource clock, ReloadListener listener)
             throws IOException, GeneralSecurityException {
         this.profile = profile;
         this.clock = clock;
@@ -54,53 +54,53 @@ public final class ReloadingTlsContext {
         Path certificate = profile.certificate();
         Path key = profile.key();
         Path trusted = profile.trust() == null ? null : profile.trust().authorities();
-        this.identity =
+        this.identityFiles =
                 certificate == null || key == null
                         ? null
                         : new WatchedFiles<>(
                                 List.of(certificate, key),
                                 read -> Identity.parse(certificate, read[0], key, read[1]),
-                                this::approve,
-                                renewals::renewed,
-                                renewals,
+                                this::checkReplacement,
+                                listener::onCertificateRenewed,
+                                listener,
                                 clock);
-        this.authorities =
+        this.authorityFiles =
                 trusted == null
                         ? null
                         : new WatchedFiles<>(
                                 List.of(trusted),
                                 read -> Authorities.parse(trusted, read[0]),
                                 /* approval= */ (_, _) -> {},
-                                renewals::reloaded,
-                                renewals,
+                                listener::onAuthoritiesReloaded,
+                                listener,
                                 clock);
     }
 
     /**
      * Throws if a changed certificate must not replace the old one. A renewal reaches all members
-     * at once, so a bad certificate must not replace a good one. A broken rule is accepted if the
-     * old certificate breaks one too: then either the rule does not matter here, or nothing is
-     * lost.
+     * at once, so a bad certificate must not replace a good one. But a certificate that fails our
+     * checks may replace one that fails them too: either those checks do not matter here, or
+     * connections fail already.
      */
-    private void approve(Identity old, Identity changed) throws GeneralSecurityException {
-        RefusedCertificate flaw = flaw(changed);
-        if (flaw != null && flaw(old) == null) {
+    private void checkReplacement(Identity old, Identity changed) throws GeneralSecurityException {
+        RefusedCertificate flaw = expectedRefusal(changed);
+        if (flaw != null && expectedRefusal(old) == null) {
             throw flaw;
         }
-        tryOut(changed);
+        testHandshake(changed);
     }
 
     /**
      * Fails if no handshake is possible with this certificate, even if the other side trusts it.
      * For example, its key may fit none of the cipher suites.
      */
-    public void tryOut(Identity own) throws GeneralSecurityException {
+    public void testHandshake(Identity own) throws GeneralSecurityException {
         try {
             // Cipher suites only restrict the key of a server.
-            Contexts.tryOut(
+            SslContexts.testHandshake(
                     preferredEngine(own),
                     own,
-                    profile.role() == Purpose.SERVER ? profile.offer() : TlsProfile.Offer.USUAL);
+                    profile.role() == Purpose.SERVER ? profile.offer() : TlsProfile.Offer.DEFAULT);
         } catch (SSLException | RuntimeException e) {
             throw new GeneralSecurityException(
                     "a handshake with " + own + " fails: " + HandshakeErrors.ofHandshake(e), e);
@@ -108,12 +108,12 @@ public final class ReloadingTlsContext {
     }
 
     /** Why the other side would refuse a certificate, as far as we know; null if it would not. */
-    public @Nullable RefusedCertificate flaw(Identity own) {
+    public @Nullable RefusedCertificate expectedRefusal(Identity own) {
         try {
-            if (profile.trust() != null && profile.trust().isShared()) {
+            if (profile.trust() != null && profile.trust().isSameOnBothSides()) {
                 authorities().verify(own.chain(), profile.role(), clock.instant());
             } else {
-                CertificateRules.checkAlone(own.certificate(), profile.role(), clock.instant());
+                CertificateRules.checkLeaf(own.certificate(), profile.role(), clock.instant());
             }
             return null;
         } catch (RefusedCertificate e) {
@@ -123,12 +123,12 @@ public final class ReloadingTlsContext {
 
     /** The certificate for the next connection; null for none. */
     public @Nullable Identity identity() {
-        return identity == null ? null : identity.current();
+        return identityFiles == null ? null : identityFiles.current();
     }
 
     /** The CAs for the next connection. */
     public Authorities authorities() {
-        return authorities == null ? Authorities.SYSTEM : authorities.current();
+        return authorityFiles == null ? Authorities.SYSTEM : authorityFiles.current();
     }
 
     /**
@@ -139,7 +139,7 @@ public final class ReloadingTlsContext {
     }
 
     private static TlsEngine preferredEngine(@Nullable Identity own) {
-        return TlsEngine.obstacle(own == null ? null : own.certificate()) == null
+        return TlsEngine.whyNotBoringSsl(own == null ? null : own.certificate()) == null
                 ? TlsEngine.BORINGSSL
                 : TlsEngine.JDK;
     }
@@ -149,7 +149,7 @@ public final class ReloadingTlsContext {
      * host needs the JDK's engine.
      */
     public SslContext context(String host) throws SSLException {
-        return context(!fallbacks.contains(host));
+        return context(!fallbacks.needsJdkEngine(host));
     }
 
     /**
@@ -163,12 +163,12 @@ public final class ReloadingTlsContext {
     private synchronized SslContext context(boolean mayUseBoringSsl) throws SSLException {
         Identity own = identity();
         Authorities trusted = authorities();
-        Made last = cache;
+        CachedContexts last = cache;
         if (last == null
                 || !Objects.equals(last.identity(), own)
                 || !last.authorities().equals(trusted)) {
             // The garbage collector frees a native context after its last connection.
-            last = new Made(own, trusted, new EnumMap<>(TlsEngine.class));
+            last = new CachedContexts(own, trusted, new EnumMap<>(TlsEngine.class));
             cache = last;
         }
         TlsEngine engine = mayUseBoringSsl ? preferredEngine(own) : TlsEngine.JDK;
@@ -192,9 +192,9 @@ public final class ReloadingTlsContext {
         if (trust != null) {
             verifier =
                     profile.role() == Purpose.SERVER
-                            ? new HandshakeVerifier.OfClients(trusted, trust, clock)
+                            ? new HandshakeVerifier.ClientVerifier(trusted, trust, clock)
                             : new HandshakeVerifier(trusted, trust, clock);
         }
-        return Contexts.make(engine, profile.role(), own, verifier, profile.offer());
+        return SslContexts.make(engine, profile.role(), own, verifier, profile.offer());
     }
 }

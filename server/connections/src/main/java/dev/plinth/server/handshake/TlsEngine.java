@@ -38,12 +38,11 @@ public enum TlsEngine {
     }
 
     /**
-     * Returns why a listener or client whose own certificate is {@code own} cannot use BoringSSL,
-     * or null if it can. The own certificate also stands for the other side's, which were probably
-     * made in the same way. The first call with a suitable certificate, or with none, loads the
-     * library.
+     * Returns why BoringSSL cannot be used with {@code own}, this side's certificate; null if it
+     * can. This assumes that the other side's certificates are of the same kind. The first call
+     * with a suitable certificate, or with none, loads the library.
      */
-    public static @Nullable String obstacle(@Nullable X509Certificate own) {
+    public static @Nullable String whyNotBoringSsl(@Nullable X509Certificate own) {
         if (own != null && !suitsBoringSsl(own)) {
             return "BoringSSL refuses Ed25519, P-521, and a keyUsage without digitalSignature";
         }

@@ -29,26 +29,26 @@ public record TlsProfile(
      * @param allowedNames accepted common names
      * @param allowedHosts accepted host names. A certificate must match an entry of either list,
      *     unless both are empty
-     * @param isShared whether the other side is known to trust the same CAs, as peers do
+     * @param isSameOnBothSides whether the other side is known to trust the same CAs, as peers do
      */
     public record Trust(
             @Nullable Path authorities,
             List<String> allowedNames,
             List<String> allowedHosts,
-            boolean isShared) {
+            boolean isSameOnBothSides) {
         /** Accepts every certificate of these CAs. */
-        public static Trust in(@Nullable Path authorities) {
-            return new Trust(authorities, List.of(), List.of(), /* isShared= */ false);
+        public static Trust allIssuedBy(@Nullable Path authorities) {
+            return new Trust(authorities, List.of(), List.of(), /* isSameOnBothSides= */ false);
         }
 
         public boolean allows(CertificateNames names) {
             return (allowedNames.isEmpty() && allowedHosts.isEmpty())
-                    || allowedNames.contains(names.common())
-                    || allowedHosts.stream().anyMatch(names::isOf);
+                    || allowedNames.contains(names.commonName())
+                    || allowedHosts.stream().anyMatch(names::isValidFor);
         }
 
         /** Says why {@link #allows} has refused a certificate, for error messages. */
-        public String demand() {
+        public String refusalReason() {
             return allowedNames.isEmpty()
                     ? "it is for none of the allowed hosts " + allowedHosts
                     : "its common name is none of the allowed " + allowedNames;
@@ -64,7 +64,7 @@ public record TlsProfile(
      */
     public record Offer(List<String> versions, List<String> suites, List<String> protocols) {
         /** The defaults, without ALPN. */
-        public static final Offer USUAL = new Offer(List.of(), List.of(), List.of());
+        public static final Offer DEFAULT = new Offer(List.of(), List.of(), List.of());
 
         /** The defaults, with the HTTP/2 that gRPC needs. */
         public static final Offer GRPC = new Offer(List.of(), List.of(), List.of("h2"));
@@ -80,7 +80,7 @@ public record TlsProfile(
                 Purpose.CLIENT,
                 certificate,
                 key,
-                skipsVerification ? null : Trust.in(authorities),
+                skipsVerification ? null : Trust.allIssuedBy(authorities),
                 offer);
     }
 }

@@ -38,7 +38,7 @@ final class WatchedFiles<T> {
     private final Parser<T> parser;
     private final Approval<T> approval;
     private final Consumer<T> onChange;
-    private final ReloadListener renewals;
+    private final ReloadListener listener;
     private final InstantSource clock;
     private T value;
     private byte[][] acceptedContents;
@@ -57,14 +57,14 @@ final class WatchedFiles<T> {
             Parser<T> parser,
             Approval<T> approval,
             Consumer<T> onChange,
-            ReloadListener renewals,
+            ReloadListener listener,
             InstantSource clock)
             throws IOException, GeneralSecurityException {
         this.paths = paths;
         this.parser = parser;
         this.approval = approval;
         this.onChange = onChange;
-        this.renewals = renewals;
+        this.listener = listener;
         this.clock = clock;
         this.acceptedContents = read(paths);
         this.value = parser.parse(acceptedContents);
@@ -99,7 +99,7 @@ final class WatchedFiles<T> {
         } catch (IOException e) {
             if (!isUnreadable) {
                 isUnreadable = true;
-                renewals.refused(paths.getFirst(), HandshakeErrors.ofFile(e));
+                listener.onFileRefused(paths.getFirst(), HandshakeErrors.ofFile(e));
             }
         }
         return value;
@@ -125,7 +125,7 @@ final class WatchedFiles<T> {
             refusedContents = contents;
             retryAt = clock.instant().plusSeconds(RETRY_SECONDS);
             if (!wasRefusedBefore) {
-                renewals.refused(paths.getFirst(), String.valueOf(e.getMessage()));
+                listener.onFileRefused(paths.getFirst(), String.valueOf(e.getMessage()));
             }
         }
     }

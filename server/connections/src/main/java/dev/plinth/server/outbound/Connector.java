@@ -16,49 +16,50 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens connections to servers. A server may be reachable in several <i>ways</i>: through each
+ * Opens connections to servers. There may be several <i>routes</i> to a server: through each
  * address of its host, and through a proxy. This class tries them one after the other, and begins
- * with the way that worked last. Thread-safe.
+ * with the route that worked last. Thread-safe.
  */
 public final class Connector {
     /**
-     * Limits {@link #lastWorkingWay}, which would otherwise keep servers that have left the cluster
-     * for ever.
+     * Limits the size of {@link #lastWorkingRoute}. Without a limit, the map would never drop
+     * servers that have left the cluster.
      */
     private static final int SERVERS_MAX = 256;
 
-    private final RouteResolver routes;
+    private final RouteResolver resolver;
     private final Sockets sockets;
-    private final @Nullable Consumer<String> onBypass;
+    private final @Nullable Consumer<String> onProxyBypass;
 
-    /** The way of the last successful connection to each server. */
-    private final Map<Endpoint, SocketAddress> lastWorkingWay = new ConcurrentHashMap<>();
+    /** The route of the last successful connection to each server. */
+    private final Map<Endpoint, SocketAddress> lastWorkingRoute = new ConcurrentHashMap<>();
 
     /**
      * Creates a connector.
      *
-     * @param onBypass is told why the proxy failed when a direct connection is used instead. If it
-     *     is null, the connector never bypasses a proxy
+     * @param onProxyBypass is told why the proxy failed when a direct connection is used instead.
+     *     If it is null, the connector never bypasses a proxy
      */
-    public Connector(RouteResolver routes, Sockets sockets, @Nullable Consumer<String> onBypass) {
-        this.routes = routes;
+    public Connector(
+            RouteResolver resolver, Sockets sockets, @Nullable Consumer<String> onProxyBypass) {
+        this.resolver = resolver;
         this.sockets = sockets;
-        this.onBypass = onBypass;
+        this.onProxyBypass = onProxyBypass;
     }
 
     /**
-     * Connects to a server. If no way works, the future has the failure of the first way.
-     * Cancelling the future gives up the connection. But if there are several ways, the search goes
-     * on in the background, to find the way to begin with next time. Otherwise a caller with a
+     * Connects to a server. If no route works, the future has the failure of the first route.
+     * Cancelling the future gives up the connection. But if there are several routes, the search
+     * goes on in the background, to find the one to begin with next time. Otherwise a caller with a
      * short time limit would never get past an address that does not answer.
      *
      * @param isSecure whether to use {@code HTTPS_PROXY} instead of {@code HTTP_PROXY}
      * @param setUp adds the handlers to the connection; runs at most once
      */
     public Future<Channel> connect(
-            Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp) {
-        Search search = new Search(server, routes.proxyFor(server, isSecure), loop, setUp);
-        search.onLoop(search::next);
+            Endpoint server, boolean isSecure, EventLoop loop, Sockets.Initializer setUp) {
+        Search search = new Search(server, resolver.proxyFor(server, isSecure), loop, setUp);
+        search.onLoop(search::tryNext);
         return search.result;
     }
 
@@ -66,37 +67,36 @@ public final class Connector {
     private final class Search {
         private final Endpoint server;
         private final EventLoop loop;
-        private final Sockets.SetUp setUp;
+        private final Sockets.Initializer setUp;
         private final Promise<Channel> result;
 
-        /** The way that worked last for this server, which is tried first; null if unknown. */
-        private final @Nullable SocketAddress favourite;
+        /** The route that worked last for this server, which is tried first; null if unknown. */
+        private final @Nullable SocketAddress preferredRoute;
 
         /**
-         * The name lookups that find more ways. Each runs only when the known ways have failed,
+         * The name lookups that find more routes. Each runs only when the known routes have failed,
          * because a lookup may take long.
          */
         private final ArrayDeque<Runnable> lookups = new ArrayDeque<>();
 
-        private final ArrayDeque<SocketAddress> ways = new ArrayDeque<>();
+        private final ArrayDeque<SocketAddress> untriedRoutes = new ArrayDeque<>();
         private final boolean beginsWithProxy;
 
-        /** The first failure of the search. */
-        private @Nullable Throwable failure;
+        private @Nullable Throwable firstFailure;
 
         Search(
                 Endpoint server,
                 ProxyVariables.@Nullable Proxy proxy,
                 EventLoop loop,
-                Sockets.SetUp setUp) {
+                Sockets.Initializer setUp) {
             this.server = server;
             this.loop = loop;
             this.setUp = setUp;
             this.result = loop.newPromise();
-            this.favourite = lastWorkingWay.get(server);
+            this.preferredRoute = lastWorkingRoute.get(server);
             this.beginsWithProxy =
-                    proxy != null && (favourite == null || favourite instanceof Tunnel);
-            if (proxy == null || onBypass != null) {
+                    proxy != null && (preferredRoute == null || preferredRoute instanceof Tunnel);
+            if (proxy == null || onProxyBypass != null) {
                 lookups.add(() -> lookUp(/* proxy= */ null));
             }
             if (beginsWithProxy) {
@@ -114,90 +114,94 @@ public final class Connector {
             }
         }
 
-        /** Tries the next way, or starts the next lookup, or fails if neither is left. */
-        void next() {
-            // After the caller has cancelled, go on only to find out which of several ways works.
-            if (result.isDone() && !hasChoice(/* taken= */ 0)) {
+        /** Tries the next route, or starts the next lookup, or fails if neither is left. */
+        void tryNext() {
+            // After the caller has cancelled, go on only to find out which of several routes works.
+            if (result.isDone() && !hasSeveralRoutes(/* taken= */ 0)) {
                 return;
             }
-            if (!ways.isEmpty()) {
-                open(ways.remove());
+            if (!untriedRoutes.isEmpty()) {
+                open(untriedRoutes.remove());
             } else if (!lookups.isEmpty()) {
                 lookups.remove().run();
             } else {
-                result.tryFailure(failure);
+                result.tryFailure(firstFailure);
             }
         }
 
         /**
-         * Whether the server has more than one way, counting failed ones and pending lookups.
+         * Whether the server has more than one route, counting failed ones and pending lookups.
          *
-         * @param taken how many ways the caller has just removed from the queue
+         * @param taken how many routes the caller has just removed from the queue
          */
-        private boolean hasChoice(int taken) {
-            return failure != null || taken + ways.size() + lookups.size() > 1;
+        private boolean hasSeveralRoutes(int taken) {
+            return firstFailure != null || taken + untriedRoutes.size() + lookups.size() > 1;
         }
 
         /**
-         * Finds the ways through {@code proxy}, or the direct ones if it is null, and then goes on
-         * with {@link #next}.
+         * Finds the routes through {@code proxy}, or the direct ones if it is null, and then goes
+         * on with {@link #tryNext}.
          */
         private void lookUp(ProxyVariables.@Nullable Proxy proxy) {
             if (RouteResolver.needsLookup(server, proxy)) {
-                startLookup(() -> find(proxy));
+                startLookup(() -> resolveRoutes(proxy));
             } else {
-                find(proxy);
+                resolveRoutes(proxy);
             }
         }
 
-        private void find(ProxyVariables.@Nullable Proxy proxy) {
+        private void resolveRoutes(ProxyVariables.@Nullable Proxy proxy) {
             try {
                 List<SocketAddress> found =
-                        routes.to(server, proxy).stream()
-                                .sorted(Comparator.comparing(way -> !way.equals(favourite)))
+                        resolver.resolve(server, proxy).stream()
+                                .sorted(
+                                        Comparator.comparing(
+                                                route -> !route.equals(preferredRoute)))
                                 .toList();
                 onLoop(() -> {
-                    ways.addAll(found);
-                    next();
+                    untriedRoutes.addAll(found);
+                    tryNext();
                 });
             } catch (UnknownHostException | IllegalArgumentException e) {
                 onLoop(() -> failed(proxy == null ? e : Tunnel.failure(proxy, server, e)));
             }
         }
 
-        private void open(SocketAddress way) {
+        private void open(SocketAddress route) {
             Future<Channel> attempt =
                     sockets.open(
-                            way,
+                            route,
                             loop,
                             connection -> {
                                 if (!result.isDone()) {
                                     setUp.addHandlers(connection);
                                 }
                             });
-            if (!hasChoice(/* taken= */ 1)) {
+            // With only one route there is nothing to learn, so the attempt ends when the caller
+            // cancels.
+            if (!hasSeveralRoutes(/* taken= */ 1)) {
                 result.addListener(_ -> attempt.cancel(false));
             }
             attempt.addListener(_ -> {
                 if (attempt.isSuccess()) {
-                    succeeded(way, attempt.getNow());
+                    succeeded(route, attempt.getNow());
                 } else {
                     failed(attempt.cause());
                 }
             });
         }
 
-        private void succeeded(SocketAddress way, Channel connection) {
-            if (lastWorkingWay.size() >= SERVERS_MAX) {
-                lastWorkingWay.clear();
+        private void succeeded(SocketAddress route, Channel connection) {
+            if (lastWorkingRoute.size() >= SERVERS_MAX) {
+                lastWorkingRoute.clear();
             }
-            boolean isNew = !way.equals(lastWorkingWay.put(server, way));
+            boolean isNew = !route.equals(lastWorkingRoute.put(server, route));
             if (isNew
                     && beginsWithProxy
-                    && !(way instanceof Tunnel)
-                    && onBypass != null
-                    && failure != null) {
-                onBypass.accept(String.valueOf(failure.getMessage()));
+                    && !(route instanceof Tunnel)
+                    && onProxyBypass != null
+                    && firstFailure != null) {
+                onProxyBypass.accept(String.valueOf(firstFailure.getMessage()));
             }
             if (!result.trySuccess(connection)) {
                 var _ = connection.close();
@@ -205,8 +209,8 @@ public final class Connector {
         }
 
         private void failed(Throwable cause) {
-            failure = failure == null ? cause : failure;
-            next();
+            firstFailure = firstFailure == null ? cause : firstFailure;
+            tryNext();
         }
     }
 

@@ -50,12 +50,14 @@ public record Endpoint(String scheme, String address) {
      * Parses an address as etcd's client does: if there are settings for TLS, the scheme {@code
      * unix} means {@code unixs}.
      *
-     * @param hasTls whether the user gave settings for TLS
+     * @param hasTlsSettings whether the user gave settings for TLS
      * @return an endpoint with a scheme, unless the user gave none
      */
-    public static Endpoint of(String written, boolean hasTls) {
+    public static Endpoint of(String written, boolean hasTlsSettings) {
         Endpoint endpoint = of(written);
-        return hasTls && endpoint.isUnix() ? endpoint.encrypted(/* isEncrypted= */ true) : endpoint;
+        return hasTlsSettings && endpoint.isUnix()
+                ? endpoint.withTls(/* isEncrypted= */ true)
+                : endpoint;
     }
 
     private static Endpoint checked(Endpoint endpoint) {
@@ -72,14 +74,15 @@ public record Endpoint(String scheme, String address) {
     /**
      * Whether connections use TLS.
      *
-     * @param hasTls whether there are settings for TLS, which decides if there is no scheme
+     * @param hasTlsSettings whether there are settings for TLS; this matters only if there is no
+     *     scheme
      */
-    public boolean encrypts(boolean hasTls) {
-        return scheme.isEmpty() ? hasTls : scheme.equals("https") || scheme.equals("unixs");
+    public boolean usesTls(boolean hasTlsSettings) {
+        return scheme.isEmpty() ? hasTlsSettings : scheme.equals("https") || scheme.equals("unixs");
     }
 
     /** Returns the same address with a scheme that requires or excludes TLS. */
-    public Endpoint encrypted(boolean isEncrypted) {
+    public Endpoint withTls(boolean isEncrypted) {
         String plain = isUnix() ? "unix" : "http";
         return new Endpoint(isEncrypted ? plain + "s" : plain, address);
     }
@@ -92,8 +95,8 @@ public record Endpoint(String scheme, String address) {
 
     /**
      * The host, without brackets. For a Unix socket, it is the file's name up to any colon, because
-     * etcd looks for that name in the server's certificate; or {@code localhost} if that is no
-     * valid host name.
+     * etcd looks for that name in the server's certificate. If that is not a valid host name, the
+     * result is {@code localhost}.
      */
     public String host() {
         if (isUnix()) {

@@ -34,10 +34,10 @@ public final class EndpointList extends NameResolver.Factory {
     private final RouteResolver routes;
 
     /**
-     * The last known addresses of each server. They stay in use while the name service fails, which
-     * must not end connections that work.
+     * The last known addresses of each server. They stay in use while DNS fails, so that such a
+     * failure does not end working connections.
      */
-    private final Map<Endpoint, List<SocketAddress>> known = new ConcurrentHashMap<>();
+    private final Map<Endpoint, List<SocketAddress>> lastKnownAddresses = new ConcurrentHashMap<>();
 
     private List<Endpoint> endpoints;
 
@@ -58,7 +58,7 @@ public final class EndpointList extends NameResolver.Factory {
             endpoints = List.copyOf(servers);
             toNotify = List.copyOf(resolvers);
         }
-        toNotify.forEach(Resolver::tell);
+        toNotify.forEach(Resolver::resolveAndPublish);
     }
 
     @Override
@@ -80,15 +80,15 @@ public final class EndpointList extends NameResolver.Factory {
         return resolver;
     }
 
-    private EquivalentAddressGroup resolved(Endpoint endpoint) {
+    private EquivalentAddressGroup resolve(Endpoint endpoint) {
         ProxyVariables.Proxy proxy = routes.proxyFor(endpoint, /* isSecure= */ true);
         List<SocketAddress> addresses;
         try {
-            addresses = shuffled(routes.to(endpoint, proxy));
-            known.put(endpoint, addresses);
+            addresses = shuffled(routes.resolve(endpoint, proxy));
+            lastKnownAddresses.put(endpoint, addresses);
         } catch (UnknownHostException _) {
             addresses =
-                    known.getOrDefault(
+                    lastKnownAddresses.getOrDefault(
                             endpoint, List.of(RouteResolver.unresolved(endpoint, proxy)));
         }
         return new EquivalentAddressGroup(
@@ -105,16 +105,16 @@ public final class EndpointList extends NameResolver.Factory {
      */
     private static List<SocketAddress> shuffled(List<SocketAddress> addresses) {
         // Java's settings have put IPv4 or IPv6 first. Keep that family first.
-        boolean isVersion6First = isVersion6(addresses.getFirst());
+        boolean isIpv6First = isIpv6(addresses.getFirst());
         return addresses.stream()
                 .sorted(
-                        Comparator.comparing((SocketAddress address) ->
-                                        isVersion6(address) != isVersion6First)
+                        Comparator.comparing(
+                                        (SocketAddress address) -> isIpv6(address) != isIpv6First)
                                 .thenComparingInt(address -> address.hashCode() ^ SHUFFLE_SEED))
                 .toList();
     }
 
-    private static boolean isVersion6(SocketAddress address) {
+    private static boolean isIpv6(SocketAddress address) {
         return address instanceof InetSocketAddress host
                 && host.getAddress() instanceof Inet6Address;
     }
@@ -137,19 +137,19 @@ public final class EndpointList extends NameResolver.Factory {
         @Override
         public void start(Listener2 channelListener) {
             listener = channelListener;
-            tell();
+            resolveAndPublish();
         }
 
         @Override
         public void refresh() {
-            tell();
+            resolveAndPublish();
         }
 
         /**
          * Resolves all names again and passes the addresses to the channel. Names are resolved on
          * another thread, because that may block.
          */
-        void tell() {
+        void resolveAndPublish() {
             List<Endpoint> all = current();
             if (all.stream().noneMatch(EndpointList.this::needsLookup)) {
                 lookUp(all);
@@ -159,13 +159,13 @@ public final class EndpointList extends NameResolver.Factory {
         }
 
         /**
-         * Resolves the names and publishes the result. It holds no lock meanwhile, so that a lookup
-         * that hangs does not delay a list that replaces this one.
+         * Resolves the names and publishes the result. It holds no lock meanwhile, so that a
+         * hanging lookup does not delay the lookup of a newer list.
          */
         private void lookUp(List<Endpoint> all) {
             List<EquivalentAddressGroup> groups;
             try {
-                groups = all.stream().map(EndpointList.this::resolved).toList();
+                groups = all.stream().map(EndpointList.this::resolve).toList();
             } finally {
                 resolving.remove(all);
             }
@@ -178,7 +178,7 @@ public final class EndpointList extends NameResolver.Factory {
         private synchronized void publish(List<Endpoint> all, List<EquivalentAddressGroup> groups) {
             Listener2 channelListener = listener;
             if (channelListener != null && all.equals(current())) {
-                known.keySet().retainAll(all);
+                lastKnownAddresses.keySet().retainAll(all);
                 channelListener.onResult(
                         ResolutionResult.newBuilder()
                                 .setAddressesOrError(StatusOr.fromValue(groups))

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses a proxy by {@code HTTPS_PROXY}, {@code HTTP_PROXY} and {@code NO_PROXY}, with the rules
- * of Go, which etcd follows. It never looks up a name. Thread-safe.
+ * of Go, which etcd follows. It never makes a DNS lookup. Thread-safe.
  */
 public final class ProxyVariables {
     private static final Pattern URL =
@@ -27,7 +27,7 @@ public final class ProxyVariables {
     private static final Map<String, Integer> DEFAULT_PORTS =
             Map.of("http", 80, "https", 443, "socks5", 1080, "socks5h", 1080);
     private static final Pattern WITH_PORT = Pattern.compile("([^:]+|\\[.+]):(\\d*)");
-    private static final Pattern NETWORK = Pattern.compile("(.+)/(\\d{1,3})");
+    private static final Pattern CIDR = Pattern.compile("(.+)/(\\d{1,3})");
 
     /**
      * A proxy server. Its {@code toString} leaves out the login.
@@ -61,18 +61,21 @@ public final class ProxyVariables {
      *     connect directly
      */
     public @Nullable Proxy proxyFor(boolean isSecure, String host, int port) throws IOException {
-        String variable = spelling(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY");
+        String variable = nameInUse(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY");
         String url = value(variable);
         return url.isEmpty() || isExempt(normalizedHost(host), port) ? null : parse(variable, url);
     }
 
     /** Whether the variable for this kind of connection is set. */
-    boolean namesProxy(boolean isSecure) {
-        return !value(spelling(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY")).isEmpty();
+    boolean isProxySet(boolean isSecure) {
+        return !value(nameInUse(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY")).isEmpty();
     }
 
-    /** The variable's name in upper case if that variable has a value, otherwise in lower case. */
-    private String spelling(String variable) {
+    /**
+     * Returns the given upper-case name if that variable has a value, and otherwise the name in
+     * lower case.
+     */
+    private String nameInUse(String variable) {
         return value(variable).isEmpty() ? variable.toLowerCase(Locale.ROOT) : variable;
     }
 
@@ -85,11 +88,11 @@ public final class ProxyVariables {
      * covers it.
      */
     private boolean isExempt(String host, int port) {
-        InetAddress address = CertificateNames.address(host);
+        InetAddress address = CertificateNames.parseAddress(host);
         if (host.equals("localhost") || (address != null && address.isLoopbackAddress())) {
             return true;
         }
-        return Stream.of(value(spelling("NO_PROXY")).split(","))
+        return Stream.of(value(nameInUse("NO_PROXY")).split(","))
                 .anyMatch(entry -> covers(entry.strip(), host, address, port));
     }
 
@@ -102,11 +105,11 @@ public final class ProxyVariables {
         if (entry.equals("*")) {
             return true;
         }
-        Matcher network = NETWORK.matcher(entry);
+        Matcher network = CIDR.matcher(entry);
         if (network.matches()) {
-            return isIn(
+            return isInNetwork(
                     address,
-                    CertificateNames.address(network.group(1)),
+                    CertificateNames.parseAddress(network.group(1)),
                     Integer.parseInt(network.group(2)));
         }
         Matcher withPort = WITH_PORT.matcher(entry);
@@ -116,7 +119,7 @@ public final class ProxyVariables {
         }
         String name = normalizedHost(hasPort ? withPort.group(1) : entry);
         if (address != null) {
-            return address.equals(CertificateNames.address(name));
+            return address.equals(CertificateNames.parseAddress(name));
         }
         String domain = name.startsWith("*.") ? name.substring(1) : name;
         return domain.startsWith(".")
@@ -125,7 +128,7 @@ public final class ProxyVariables {
     }
 
     /** Whether the address begins with the same {@code bits} bits as the network. */
-    private static boolean isIn(
+    private static boolean isInNetwork(
             @Nullable InetAddress address, @Nullable InetAddress network, int bits) {
         if (address == null || network == null || address.getClass() != network.getClass()) {
             return false;

@@ -30,11 +30,11 @@ final class RelayChannel extends AbstractChannel {
     private static final ChannelMetadata METADATA = new ChannelMetadata(/* hasDisconnect= */ false);
 
     private final Sockets sockets;
-    private final BiConsumer<SocketAddress, @Nullable Throwable> outcome;
+    private final BiConsumer<SocketAddress, @Nullable Throwable> onConnectResult;
     private final ChannelConfig config =
             new DefaultChannelConfig(this) {
-                // Accepts every option, because Netty would warn of unknown ones. Sockets sets the
-                // real socket's options.
+                // Accepts every option, because Netty would warn of unknown ones. The class Sockets
+                // sets the options of the real socket.
                 @Override
                 public <T> boolean setOption(ChannelOption<T> option, T value) {
                     var _ = super.setOption(option, value);
@@ -48,35 +48,35 @@ final class RelayChannel extends AbstractChannel {
     /**
      * Creates a channel that has no socket yet.
      *
-     * @param outcome receives the address of each attempt to connect, with its failure or with null
-     *     after a success
+     * @param onConnectResult receives the address of each attempt to connect, with its failure or
+     *     with null after a success
      */
-    RelayChannel(Sockets sockets, BiConsumer<SocketAddress, @Nullable Throwable> outcome) {
+    RelayChannel(Sockets sockets, BiConsumer<SocketAddress, @Nullable Throwable> onConnectResult) {
         super(/* parent= */ null);
         this.sockets = sockets;
-        this.outcome = outcome;
+        this.onConnectResult = onConnectResult;
     }
 
     @Override
     protected AbstractUnsafe newUnsafe() {
-        return new Operations();
+        return new RelayUnsafe();
     }
 
-    private final class Operations extends AbstractUnsafe {
+    private final class RelayUnsafe extends AbstractUnsafe {
         @Override
-        public void connect(SocketAddress way, SocketAddress local, ChannelPromise promise) {
+        public void connect(SocketAddress route, SocketAddress local, ChannelPromise promise) {
             Future<Channel> opening =
                     sockets.open(
-                            way,
+                            route,
                             eventLoop(),
                             opened -> {
                                 socket = opened;
-                                opened.pipeline().addLast(new FromSocket(promise));
+                                opened.pipeline().addLast(new SocketEventForwarder(promise));
                             });
             closeFuture().addListener(_ -> opening.cancel(false));
             opening.addListener(done -> {
                 if (!done.isCancelled()) {
-                    outcome.accept(way, done.cause());
+                    onConnectResult.accept(route, done.cause());
                 }
                 if (!done.isSuccess()) {
                     promise.tryFailure(done.cause());
@@ -92,10 +92,10 @@ final class RelayChannel extends AbstractChannel {
     }
 
     /** Passes the real socket's events to this channel's pipeline. */
-    private final class FromSocket extends ChannelInboundHandlerAdapter {
+    private final class SocketEventForwarder extends ChannelInboundHandlerAdapter {
         private final ChannelPromise connected;
 
-        FromSocket(ChannelPromise connected) {
+        SocketEventForwarder(ChannelPromise connected) {
             this.connected = connected;
         }
 
@@ -119,7 +119,7 @@ final class RelayChannel extends AbstractChannel {
         public void channelWritabilityChanged(ChannelHandlerContext ctx) {
             if (ctx.channel().isWritable()) {
                 // Resume in a separate task, because this may be called from within doWrite.
-                ctx.executor().execute(((Operations) unsafe())::resume);
+                ctx.executor().execute(((RelayUnsafe) unsafe())::resume);
             }
         }
 

@@ -16,8 +16,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the socket addresses, here called <i>ways</i>, through which a server can be reached: a
- * Unix socket, the addresses of its host, or a {@link Tunnel} through a proxy. Thread-safe.
+ * Finds the <i>routes</i> to a server, which are the socket addresses through which it can be
+ * reached: a Unix socket, the addresses of its host, or a {@link Tunnel} through a proxy.
+ * Thread-safe.
  */
 public final class RouteResolver {
     /** Uses no proxy. */
@@ -31,15 +32,15 @@ public final class RouteResolver {
     }
 
     private final ProxyVariables proxies;
-    private final Lookup names;
+    private final Lookup lookup;
 
     /**
-     * Creates a resolver that obeys the proxy variables in {@code environment}, and looks hosts up
-     * with {@code names}.
+     * Creates a resolver that obeys the proxy variables in {@code environment}, and finds the
+     * addresses of hosts with {@code lookup}.
      */
-    public RouteResolver(Map<String, String> environment, Lookup names) {
+    public RouteResolver(Map<String, String> environment, Lookup lookup) {
         this.proxies = new ProxyVariables(environment);
-        this.names = names;
+        this.lookup = lookup;
     }
 
     /**
@@ -52,8 +53,8 @@ public final class RouteResolver {
 
     /**
      * Asks the system for the addresses of a host, which may block. If a name with a final dot is
-     * not found, this looks for it in the hosts file without the dot, as Go does and the C library
-     * does not.
+     * not found, this looks for it in the hosts file without the dot. Go does the same, but the C
+     * library does not.
      */
     public static InetAddress[] addresses(String host) throws UnknownHostException {
         try {
@@ -84,15 +85,15 @@ public final class RouteResolver {
     }
 
     /** Whether gRPC may go through a proxy for some server. */
-    boolean hasProxyForCalls() {
-        return proxies.namesProxy(/* isSecure= */ true);
+    boolean hasProxyForGrpc() {
+        return proxies.isProxySet(/* isSecure= */ true);
     }
 
     /**
      * The proxy for a server; null for none.
      *
-     * @param isSecure whether to use {@code HTTPS_PROXY} instead of {@code HTTP_PROXY}. gRPC always
-     *     uses it, even without TLS
+     * @param isSecure whether to use {@code HTTPS_PROXY} instead of {@code HTTP_PROXY}. gRPC uses
+     *     {@code HTTPS_PROXY} even without TLS
      */
     ProxyVariables.@Nullable Proxy proxyFor(Endpoint server, boolean isSecure) {
         try {
@@ -113,15 +114,15 @@ public final class RouteResolver {
     }
 
     /**
-     * Returns the ways to a server, at least one. May block. With a proxy, only the proxy's name is
-     * looked up, because the server's name may be known only to the proxy.
+     * Returns the routes to a server, at least one. May block. With a proxy, only the proxy's name
+     * is looked up, because the server's name may be known only to the proxy.
      */
-    List<SocketAddress> to(Endpoint server, ProxyVariables.@Nullable Proxy proxy)
+    List<SocketAddress> resolve(Endpoint server, ProxyVariables.@Nullable Proxy proxy)
             throws UnknownHostException {
         if (server.isUnix()) {
             return List.of(UnixDomainSocketAddress.of(server.address()));
         }
-        return Stream.of(names.find(proxy == null ? server.host() : proxy.host()))
+        return Stream.of(lookup.find(proxy == null ? server.host() : proxy.host()))
                 .<SocketAddress>map(one ->
                         proxy == null
                                 ? new InetSocketAddress(one, server.port())

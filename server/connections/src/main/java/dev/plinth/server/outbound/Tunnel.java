@@ -11,8 +11,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The address of a server that is reached through an HTTP or SOCKS5 proxy. Its <i>entrance</i> is
- * the proxy, and its <i>exit</i> the server.
+ * The address of a server that is reached through an HTTP or SOCKS5 proxy.
  *
  * <p>Plain HTTP gets a tunnel too, although Go would let the proxy forward each request. Without a
  * tunnel, a proxy's own response could be taken for a member's. That is dangerous, because the
@@ -22,29 +21,25 @@ final class Tunnel extends SocketAddress {
     private static final long serialVersionUID = 1L;
 
     private final transient ProxyVariables.Proxy proxy;
-    private final InetSocketAddress entrance;
+    private final InetSocketAddress proxyAddress;
     private final transient Endpoint server;
 
-    /**
-     * Creates the address of {@code server} behind {@code proxy}.
-     *
-     * @param entrance an address of the proxy
-     */
-    Tunnel(ProxyVariables.Proxy proxy, InetSocketAddress entrance, Endpoint server) {
+    /** Creates the address of {@code server} behind {@code proxy}. */
+    Tunnel(ProxyVariables.Proxy proxy, InetSocketAddress proxyAddress, Endpoint server) {
         this.proxy = proxy;
-        this.entrance = entrance;
+        this.proxyAddress = proxyAddress;
         this.server = server;
     }
 
-    InetSocketAddress entrance() {
-        return entrance;
+    InetSocketAddress proxyAddress() {
+        return proxyAddress;
     }
 
     /**
      * The server's unresolved address. The channel connects to it, and the {@link #handler}
      * redirects that to the proxy.
      */
-    InetSocketAddress exit() {
+    InetSocketAddress serverAddress() {
         return InetSocketAddress.createUnresolved(server.host(), server.port());
     }
 
@@ -56,17 +51,19 @@ final class Tunnel extends SocketAddress {
         boolean logsIn = !proxy.user().isEmpty();
         ProxyHandler handler;
         if (proxy.scheme().startsWith("socks")) {
-            handler = new Socks5ProxyHandler(entrance, proxy.user(), proxy.password());
+            handler = new Socks5ProxyHandler(proxyAddress, proxy.user(), proxy.password());
         } else if (logsIn) {
-            handler = new HttpProxyHandler(entrance, proxy.user(), proxy.password());
+            handler = new HttpProxyHandler(proxyAddress, proxy.user(), proxy.password());
         } else {
-            handler = new HttpProxyHandler(entrance);
+            handler = new HttpProxyHandler(proxyAddress);
         }
         handler.setConnectTimeoutMillis(timeoutMillis);
         return handler;
     }
 
-    /** Names the proxy in a failure, which could otherwise be taken for one of the server. */
+    /**
+     * Returns an exception that names the proxy, so that nobody blames the server for the failure.
+     */
     static IOException failure(ProxyVariables.Proxy proxy, Endpoint server, Throwable cause) {
         // Remove the start of Netty's message, which is "http, none, PROXY => SERVER, ".
         String reason = String.valueOf(cause.getMessage()).replaceFirst("^.* => \\S+, ", "");
@@ -83,13 +80,13 @@ final class Tunnel extends SocketAddress {
     public boolean equals(@Nullable Object other) {
         return other instanceof Tunnel that
                 && proxy.equals(that.proxy)
-                && entrance.equals(that.entrance)
+                && proxyAddress.equals(that.proxyAddress)
                 && server.equals(that.server);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(entrance, server);
+        return Objects.hash(proxyAddress, server);
     }
 
     @Override

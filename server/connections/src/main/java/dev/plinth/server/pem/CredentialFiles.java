@@ -39,7 +39,7 @@ public final class CredentialFiles {
 
     private static byte[] read(Path file, boolean isFinal) throws IOException {
         BasicFileAttributes status = Files.readAttributes(file, BasicFileAttributes.class);
-        // isOther() is true for what is no regular file, directory or link, such as a pipe.
+        // isOther() is true for a special file, such as a pipe.
         Object pipe = status.isOther() ? status.fileKey() : null;
         if (pipe == null) {
             return Files.readAllBytes(file);

@@ -19,16 +19,16 @@ final class LegacyKeyFormats {
             List.of("06082a8648ce3d030107", "06052b81040022", "06052b81040023");
 
     /** The encoded object identifier of elliptic curve keys. */
-    private static final String EC = "06072a8648ce3d0201";
+    private static final String EC_KEY_OID = "06072a8648ce3d0201";
 
     private LegacyKeyFormats() {}
 
     static PrivateKey rsaPrivate(byte[] pkcs1) throws GeneralSecurityException {
-        return (PrivateKey) KeyFactory.getInstance("RSA").translateKey(new Private(pkcs1));
+        return (PrivateKey) KeyFactory.getInstance("RSA").translateKey(new Pkcs1PrivateKey(pkcs1));
     }
 
     static PublicKey rsaPublic(byte[] pkcs1) throws GeneralSecurityException {
-        return (PublicKey) KeyFactory.getInstance("RSA").translateKey(new Public(pkcs1));
+        return (PublicKey) KeyFactory.getInstance("RSA").translateKey(new Pkcs1PublicKey(pkcs1));
     }
 
     /**
@@ -40,9 +40,13 @@ final class LegacyKeyFormats {
     static PrivateKey ecPrivate(byte[] sec1) throws GeneralSecurityException {
         String key = HexFormat.of().formatHex(sec1);
         for (String curve : CURVES) {
-            if (key.contains(element("a0", curve))) {
+            if (key.contains(derElement("a0", curve))) {
                 String pkcs8 =
-                        element("30", "020100" + element("30", EC + curve) + element("04", key));
+                        derElement(
+                                "30",
+                                "020100"
+                                        + derElement("30", EC_KEY_OID + curve)
+                                        + derElement("04", key));
                 return KeyFactory.getInstance("EC")
                         .generatePrivate(new PKCS8EncodedKeySpec(HexFormat.of().parseHex(pkcs8)));
             }
@@ -54,7 +58,7 @@ final class LegacyKeyFormats {
      * Makes a DER element: puts a tag and a length before the content, all in hexadecimal. DER puts
      * {@code 81} before a length of 128 to 255.
      */
-    private static String element(String tag, String content) throws InvalidKeySpecException {
+    private static String derElement(String tag, String content) throws InvalidKeySpecException {
         int length = content.length() / 2;
         if (length > 0xFF) {
             throw new InvalidKeySpecException("the key is too long");
@@ -81,7 +85,7 @@ final class LegacyKeyFormats {
         }
     }
 
-    private record Private(byte[] getEncoded) implements Pkcs1, PrivateKey {}
+    private record Pkcs1PrivateKey(byte[] getEncoded) implements Pkcs1, PrivateKey {}
 
-    private record Public(byte[] getEncoded) implements Pkcs1, PublicKey {}
+    private record Pkcs1PublicKey(byte[] getEncoded) implements Pkcs1, PublicKey {}
 }

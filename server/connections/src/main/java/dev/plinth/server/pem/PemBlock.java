@@ -25,7 +25,7 @@ record PemBlock(String label, boolean isEncrypted, byte[] content) {
     private static final String BYTE_ORDER_MARK = "\u00EF\u00BB\u00BF";
 
     /** The intact blocks of a file, in their order. */
-    static List<PemBlock> all(byte[] file) {
+    static List<PemBlock> parseAll(byte[] file) {
         List<PemBlock> blocks = new ArrayList<>();
         List<String> body = new ArrayList<>();
         String label = null;

@@ -72,7 +72,7 @@ public final class PemKeys {
     }
 
     private static PemBlock privateBlock(byte[] pem) throws PemException {
-        List<PemBlock> blocks = PemBlock.all(pem);
+        List<PemBlock> blocks = PemBlock.parseAll(pem);
         for (PemBlock block : blocks) {
             if (block.label().endsWith("PRIVATE KEY")) {
                 if (block.isEncrypted()) {
@@ -84,7 +84,7 @@ public final class PemKeys {
         }
         throw new PemException(
                 blocks.isEmpty()
-                        ? "no PEM block" + hint(pem)
+                        ? "no PEM block" + noBlockHint(pem)
                         : "not a private key: " + blocks.getFirst().label());
     }
 
@@ -92,18 +92,18 @@ public final class PemKeys {
      * Returns the first block other than the curve parameters that openssl may write before a key.
      */
     private static PemBlock publicBlock(byte[] pem) throws PemException {
-        for (PemBlock block : PemBlock.all(pem)) {
+        for (PemBlock block : PemBlock.parseAll(pem)) {
             if (!block.label().equals("EC PARAMETERS")) {
                 return block;
             }
         }
-        throw new PemException("no PEM block" + hint(pem));
+        throw new PemException("no PEM block" + noBlockHint(pem));
     }
 
     /** Reads all certificates of a file. Fails if there are none. */
     public static List<X509Certificate> certificates(byte[] pem) throws PemException {
         List<X509Certificate> found = new ArrayList<>();
-        List<PemBlock> blocks = PemBlock.all(pem);
+        List<PemBlock> blocks = PemBlock.parseAll(pem);
         for (PemBlock block : blocks) {
             if (block.label().equals("CERTIFICATE") || block.label().equals("X509 CERTIFICATE")) {
                 try {
@@ -120,7 +120,7 @@ public final class PemKeys {
             throw new PemException(
                     "no certificate in it"
                             + (blocks.isEmpty()
-                                    ? hint(pem)
+                                    ? noBlockHint(pem)
                                     : ", only " + blocks.getFirst().label()));
         }
         return List.copyOf(found);
@@ -141,7 +141,7 @@ public final class PemKeys {
     }
 
     /** Explains why a file that looks like PEM has no blocks. */
-    private static String hint(byte[] pem) {
+    private static String noBlockHint(byte[] pem) {
         return new String(pem, ISO_8859_1).contains("-----BEGIN ")
                 ? ": its block is damaged, or BEGIN and END are not on unindented lines of their own"
                 : "";
@@ -152,7 +152,7 @@ public final class PemKeys {
      *
      * @param label type of the content, for example {@code CERTIFICATE}
      */
-    public static String text(String label, byte[] content) {
+    public static String encode(String label, byte[] content) {
         return "-----BEGIN "
                 + label
                 + "-----\n"

@@ -10,8 +10,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The trusted CAs. A CA does not have to be self-signed, and a certificate that is itself among the
- * trusted ones needs no issuer.
+ * The trusted CAs, against which {@link #verify} checks a certificate. A CA does not have to be
+ * self-signed, and a certificate that is itself among the trusted ones needs no issuer.
  *
  * @param file the CA file; null for the system's CAs
  * @param certificates the certificates in the file; empty for the system's CAs
@@ -41,15 +41,15 @@ public record Authorities(@Nullable Path file, List<X509Certificate> certificate
     /**
      * Fails unless one of these CAs has issued the certificate for this purpose.
      *
-     * @param shown the certificate, then any others that may lead to a CA
+     * @param presented the certificate, then any others that may lead to a CA
      */
-    public void verify(List<X509Certificate> shown, Purpose purpose, Instant now)
+    public void verify(List<X509Certificate> presented, Purpose purpose, Instant now)
             throws RefusedCertificate {
         try {
-            new ChainSearch(trusted(), shown.subList(1, shown.size()), purpose, now)
-                    .verify(shown.getFirst());
+            new ChainSearch(trusted(), presented.subList(1, presented.size()), purpose, now)
+                    .verify(presented.getFirst());
         } catch (RefusedCertificate e) {
-            throw e.adding("; trusted CAs: " + (file == null ? "those of the system" : file));
+            throw e.withDetails("; trusted CAs: " + (file == null ? "those of the system" : file));
         }
     }
 }

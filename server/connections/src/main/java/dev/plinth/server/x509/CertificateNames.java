@@ -16,13 +16,13 @@ import javax.naming.ldap.Rdn;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names in a certificate.
+ * The names in a certificate. This record also checks whether they match a host.
  *
- * @param common common name of the subject, empty if there is none
+ * @param commonName common name of the subject, empty if there is none
  * @param hosts DNS names
  * @param addresses IP addresses
  */
-public record CertificateNames(String common, List<String> hosts, List<InetAddress> addresses) {
+public record CertificateNames(String commonName, List<String> hosts, List<InetAddress> addresses) {
     /** The object identifier of the extension subjectAltName. */
     static final String ALTERNATIVE_NAMES = "2.5.29.17";
 
@@ -51,7 +51,7 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
                     addresses.add(InetAddress.ofLiteral(String.valueOf(alternative.get(1))));
                 }
             }
-            return new CertificateNames(common(certificate), hosts, addresses);
+            return new CertificateNames(lastCommonName(certificate), hosts, addresses);
         } catch (CertificateParsingException | NamingException | IllegalArgumentException e) {
             throw new RefusedCertificate("x509: malformed names: " + e.getMessage(), certificate);
         }
@@ -63,7 +63,7 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
     }
 
     /** The last common name, which is the one that Go uses. */
-    private static String common(X509Certificate certificate) throws NamingException {
+    private static String lastCommonName(X509Certificate certificate) throws NamingException {
         String found = "";
         // getRdns() returns the parts in the order of the certificate, the most general one first.
         for (Rdn part : new LdapName(certificate.getSubjectX500Principal().getName()).getRdns()) {
@@ -79,10 +79,10 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
     public static void requireHost(X509Certificate certificate, String host)
             throws RefusedCertificate {
         CertificateNames names = of(certificate);
-        if (names.isOf(host)) {
+        if (names.isValidFor(host)) {
             return;
         }
-        List<String> all = names.alternatives();
+        List<String> all = names.alternativeNames();
         throw new RefusedCertificate(
                 all.isEmpty()
                         ? "x509: certificate is not valid for any names, but wanted to match %s (add a subjectAltName: the common name does not count)"
@@ -93,14 +93,14 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
     }
 
     /** The DNS names, then the addresses. */
-    public List<String> alternatives() {
+    public List<String> alternativeNames() {
         return Stream.concat(hosts.stream(), addresses.stream().map(InetAddress::getHostAddress))
                 .toList();
     }
 
     /** Whether the certificate is valid for the host, which is a name or an address. */
-    public boolean isOf(String host) {
-        InetAddress address = address(host);
+    public boolean isValidFor(String host) {
+        InetAddress address = parseAddress(host);
         return address == null
                 ? hosts.stream().anyMatch(name -> matches(name, host))
                 : addresses.contains(address);
@@ -110,7 +110,7 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
      * Parses a host that is an IP address; null if it is a name. Java alone would also take {@code
      * 10.1} for an address.
      */
-    public static @Nullable InetAddress address(String host) {
+    public static @Nullable InetAddress parseAddress(String host) {
         try {
             return ADDRESS.matcher(host).matches() ? InetAddress.ofLiteral(host) : null;
         } catch (IllegalArgumentException _) {
@@ -124,17 +124,17 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
      */
     private static boolean matches(String pattern, String host) {
         String wanted = host.endsWith(".") ? host.substring(0, host.length() - 1) : host;
-        boolean isWild = pattern.startsWith("*.");
-        String fixed = isWild ? pattern.substring(2) : pattern;
-        if (!isHostName(wanted) || !isHostName(fixed)) {
+        boolean hasWildcard = pattern.startsWith("*.");
+        String withoutWildcard = hasWildcard ? pattern.substring(2) : pattern;
+        if (!isHostName(wanted) || !isHostName(withoutWildcard)) {
             return !wanted.isEmpty()
                     && host.chars().allMatch(c -> c < 0x80)
                     && pattern.toLowerCase(Locale.ROOT).equals(host.toLowerCase(Locale.ROOT));
         }
         int dot = wanted.indexOf('.');
-        return isWild
-                ? dot > 0 && wanted.substring(dot + 1).equalsIgnoreCase(fixed)
-                : wanted.equalsIgnoreCase(fixed);
+        return hasWildcard
+                ? dot > 0 && wanted.substring(dot + 1).equalsIgnoreCase(withoutWildcard)
+                : wanted.equalsIgnoreCase(withoutWildcard);
     }
 
     private static boolean isHostName(String name) {

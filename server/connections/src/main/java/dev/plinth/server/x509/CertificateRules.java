@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks a single X.509 certificate, or a certificate and its issuer, by the same rules as Go. A
- * check throws {@link RefusedCertificate} if a rule is broken. Like Go, the rules ignore the key
- * usage of a certificate that issues no others, and Netscape's certificate type.
+ * check throws {@link RefusedCertificate} if a rule is broken. Like Go, the rules ignore two
+ * extensions: the keyUsage of a leaf certificate, and Netscape's certificate type.
  */
 public final class CertificateRules {
     private static final String KEY_USAGE = "2.5.29.15";
@@ -54,14 +54,14 @@ public final class CertificateRules {
                     "SHA512withECDSA",
                     "Ed25519");
 
-    /** The hashes for RSA-PSS and their sizes in bytes, which the salt must have too. */
+    /** The hashes for RSA-PSS, with their sizes in bytes. The salt must be as long as the hash. */
     private static final Map<String, Integer> PSS_HASHES =
             Map.of("SHA-256", 32, "SHA-384", 48, "SHA-512", 64);
 
     private CertificateRules() {}
 
     /** Checks everything that does not depend on a CA or on a host name. */
-    public static void checkAlone(X509Certificate certificate, Purpose purpose, Instant now)
+    public static void checkLeaf(X509Certificate certificate, Purpose purpose, Instant now)
             throws RefusedCertificate {
         checkValid(certificate, now);
         checkPurpose(certificate, purpose);
@@ -104,8 +104,8 @@ public final class CertificateRules {
                             key.getAlgorithm().equals("RSA")
                                     && rsa.getModulus().bitLength() >= RSA_BITS_MIN
                                     && rsa.getModulus().bitLength() <= RSA_BITS_MAX;
-                    // Curves need no check here: the JDK cannot verify signatures on those that Go
-                    // does not know.
+                    // The curve needs no check here. If Go does not know a curve, the JDK cannot
+                    // verify signatures on it either.
                     case ECPublicKey _ -> true;
                     case EdECPublicKey edwards -> edwards.getParams().getName().equals("Ed25519");
                     default -> false;
@@ -177,6 +177,7 @@ public final class CertificateRules {
         if (usages == null) {
             return false;
         }
+        // If any usage is set, keyCertSign must be among them.
         for (boolean isSet : usages) {
             if (isSet) {
                 return usages[KEY_CERT_SIGN_INDEX];
@@ -191,10 +192,10 @@ public final class CertificateRules {
     }
 
     /** Whether the issuer's key has signed the certificate. Throws if the algorithm is weak. */
-    static boolean isSigned(X509Certificate certificate, X509Certificate issuer)
+    static boolean isSignedBy(X509Certificate certificate, X509Certificate issuer)
             throws RefusedCertificate {
         if (!SIGNATURE_ALGORITHMS.contains(certificate.getSigAlgName())
-                && !isUsualPss(certificate)) {
+                && !isAcceptedPss(certificate)) {
             throw new RefusedCertificate(
                     "x509: cannot verify signature: insecure algorithm "
                             + certificate.getSigAlgName(),
@@ -212,7 +213,7 @@ public final class CertificateRules {
      * Whether the signature is RSA-PSS in a form that Go accepts: the mask uses the same hash, and
      * the salt has that hash's size.
      */
-    private static boolean isUsualPss(X509Certificate certificate) {
+    private static boolean isAcceptedPss(X509Certificate certificate) {
         byte[] encoded = certificate.getSigAlgParams();
         if (!certificate.getSigAlgName().equals("RSASSA-PSS") || encoded == null) {
             return false;

@@ -54,12 +54,12 @@ final class ChainSearch {
 
     /** Fails unless there is a path on which every rule holds. */
     void verify(X509Certificate leaf) throws RefusedCertificate {
-        CertificateRules.checkAlone(leaf, purpose, now);
-        if (roots.contains(leaf) || canComplete(List.of(leaf))) {
+        CertificateRules.checkLeaf(leaf, purpose, now);
+        if (roots.contains(leaf) || canReachRoot(List.of(leaf))) {
             return;
         }
         if (refusal != null) {
-            throw refusal.adding(", in the chain of " + CertificateNames.subject(leaf));
+            throw refusal.withDetails(", in the chain of " + CertificateNames.subject(leaf));
         }
         throw new RefusedCertificate(
                 RefusedCertificate.UNKNOWN_AUTHORITY
@@ -68,20 +68,20 @@ final class ChainSearch {
     }
 
     /** Whether a path, which begins with the leaf, can be extended to a root. */
-    private boolean canComplete(List<X509Certificate> path) {
+    private boolean canReachRoot(List<X509Certificate> path) {
         if (path.size() > longest.size()) {
             longest = path;
         }
         for (X509Certificate root : roots) {
-            if (canFollow(path, root, /* isRoot= */ true)) {
+            if (canExtendWith(path, root, /* isRoot= */ true)) {
                 return true;
             }
         }
         for (X509Certificate intermediate : intermediates) {
-            if (canFollow(path, intermediate, /* isRoot= */ false)) {
+            if (canExtendWith(path, intermediate, /* isRoot= */ false)) {
                 List<X509Certificate> longer = new ArrayList<>(path);
                 longer.add(intermediate);
-                if (canComplete(longer)) {
+                if (canReachRoot(longer)) {
                     return true;
                 }
             }
@@ -93,7 +93,8 @@ final class ChainSearch {
      * Whether the issuer has signed the path's last certificate, and may be the next one on the
      * path. If a rule forbids that, this records the {@link #refusal}.
      */
-    private boolean canFollow(List<X509Certificate> path, X509Certificate issuer, boolean isRoot) {
+    private boolean canExtendWith(
+            List<X509Certificate> path, X509Certificate issuer, boolean isRoot) {
         X509Certificate last = path.getLast();
         // Go compares bytes. X500Principal.equals would ignore case and the type of string.
         if (!Arrays.equals(
@@ -107,14 +108,15 @@ final class ChainSearch {
             if (signaturesChecked > SIGNATURES_MAX) {
                 throw new RefusedCertificate("x509: signature check attempts limit reached", last);
             }
-            // Check this before the signature, because it limits the size of the issuer's key.
+            // Check the issuer before the signature, because checkValid limits the size of the
+            // issuer's key.
             CertificateRules.checkValid(issuer, now);
-            if (!CertificateRules.isSigned(last, issuer)) {
+            if (!CertificateRules.isSignedBy(last, issuer)) {
                 return false;
             }
             CertificateRules.checkIssuer(issuer, isRoot, /* intermediates= */ path.size() - 1);
             CertificateRules.checkPurpose(issuer, purpose);
-            checkNames(path, issuer);
+            checkNameConstraints(path, issuer);
             if (isRoot) {
                 checkPolicies(path, issuer);
             }
@@ -137,7 +139,7 @@ final class ChainSearch {
                         other.getExtensionValue(CertificateNames.ALTERNATIVE_NAMES));
     }
 
-    private static void checkNames(List<X509Certificate> path, X509Certificate issuer)
+    private static void checkNameConstraints(List<X509Certificate> path, X509Certificate issuer)
             throws RefusedCertificate {
         if (issuer.getExtensionValue(NAME_CONSTRAINTS) == null) {
             return;
@@ -145,25 +147,25 @@ final class ChainSearch {
         try {
             NameConstraints.check(issuer, path);
         } catch (NoClassDefFoundError _) {
-            checkNamesWithJdk(path, issuer);
+            checkNameConstraintsWithJdk(path, issuer);
         }
     }
 
     /**
      * Checks name constraints for users of the Java client who do not have Bouncy Castle. The JDK
-     * is stricter: it also takes a common name for a host name, and applies constraints to
+     * is stricter: it also treats a common name as a host name, and applies constraints to
      * subjects.
      */
-    private static void checkNamesWithJdk(List<X509Certificate> path, X509Certificate issuer)
-            throws RefusedCertificate {
+    private static void checkNameConstraintsWithJdk(
+            List<X509Certificate> path, X509Certificate issuer) throws RefusedCertificate {
         byte[] wrapped = issuer.getExtensionValue(NAME_CONSTRAINTS);
         // getExtensionValue() returns a DER octet string, but the selector wants only its content.
-        // Skip the tag and the length, whose first byte, if its top bit is set, counts further
-        // length bytes.
-        int header = wrapped[1] < 0 ? 2 + (wrapped[1] & 0x7F) : 2;
+        // Skip the tag (byte 0) and the length. If the top bit of byte 1 is set, its other bits say
+        // how many more bytes the length has.
+        int headerBytes = wrapped[1] < 0 ? 2 + (wrapped[1] & 0x7F) : 2;
         X509CertSelector allowed = new X509CertSelector();
         try {
-            allowed.setNameConstraints(Arrays.copyOfRange(wrapped, header, wrapped.length));
+            allowed.setNameConstraints(Arrays.copyOfRange(wrapped, headerBytes, wrapped.length));
             if (path.stream().allMatch(allowed::match)) {
                 return;
             }

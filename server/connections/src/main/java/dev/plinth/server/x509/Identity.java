@@ -17,7 +17,7 @@ import java.util.function.Predicate;
  * A certificate with its private key.
  *
  * @param file the file from which the certificates were read
- * @param chain the certificate, then the others of its file in their order there
+ * @param chain the certificate, followed by the file's other certificates in their order
  */
 public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
     private static final Set<String> KEY_TYPES = Set.of("RSA", "EC", "EdDSA");
@@ -29,18 +29,22 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
      */
     public static Identity parse(Path file, byte[] certificates, Path keyFile, byte[] key)
             throws GeneralSecurityException {
-        return parse(file, certificates, keyFile, key, /* isPair= */ _ -> false);
+        return parse(file, certificates, keyFile, key, /* fastKeyCheck= */ _ -> false);
     }
 
     /**
      * Parses the files like the other {@code parse}, with a faster test of whether the key belongs
      * to the certificate.
      *
-     * @param isPair returns true only if the key belongs to the certificate; if it returns false,
-     *     this method runs its own slower test
+     * @param fastKeyCheck returns true only if the key belongs to the certificate; if it returns
+     *     false, this method runs its own slower test
      */
     public static Identity parse(
-            Path file, byte[] certificates, Path keyFile, byte[] key, Predicate<Identity> isPair)
+            Path file,
+            byte[] certificates,
+            Path keyFile,
+            byte[] key,
+            Predicate<Identity> fastKeyCheck)
             throws GeneralSecurityException {
         List<X509Certificate> chain;
         try {
@@ -49,26 +53,26 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
             throw new GeneralSecurityException(file + ": " + e.getMessage(), e);
         }
         PublicKey publicKey = chain.getFirst().getPublicKey();
-        String whose =
+        String certificateName =
                 "%s, the first certificate in %s"
                         .formatted(CertificateNames.subject(chain.getFirst()), file);
         if (!KEY_TYPES.contains(publicKey.getAlgorithm())) {
             throw new GeneralSecurityException(
                     "%s: keys of type %s are not supported; it is for %s"
-                            .formatted(keyFile, publicKey.getAlgorithm(), whose));
+                            .formatted(keyFile, publicKey.getAlgorithm(), certificateName));
         }
         try {
             PrivateKey privateKey = PemKeys.privateKey(key, publicKey.getAlgorithm());
             Identity identity = new Identity(file, chain, privateKey);
-            if (!isPair.test(identity) && !isKeyPair(publicKey, privateKey)) {
+            if (!fastKeyCheck.test(identity) && !isKeyPair(publicKey, privateKey)) {
                 throw new GeneralSecurityException(
                         "tls: private key does not match public key: %s is not the key of %s"
-                                .formatted(keyFile, whose));
+                                .formatted(keyFile, certificateName));
             }
             return identity;
         } catch (PemException e) {
             throw new GeneralSecurityException(
-                    keyFile + ": " + e.getMessage() + "; it is for " + whose, e);
+                    keyFile + ": " + e.getMessage() + "; it is for " + certificateName, e);
         }
     }
 

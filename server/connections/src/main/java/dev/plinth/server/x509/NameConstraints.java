@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Checks the name constraints of a CA, which limit the names for which it may issue certificates.
  * As in Go, constraints apply to alternative names only, never to the subject, and each type of
- * name has its own lists.
+ * name has its own lists. The <i>base</i> of a constraint is the domain, network or mailbox that it
+ * permits or excludes.
  */
 final class NameConstraints {
     private static final Set<Integer> TYPES =
@@ -43,17 +44,18 @@ final class NameConstraints {
                                     extension(issuer, ChainSearch.NAME_CONSTRAINTS)));
             List<GeneralName> permitted = bases(issuer, constraints.getPermittedSubtrees());
             List<GeneralName> excluded = bases(issuer, constraints.getExcludedSubtrees());
-            List<GeneralName> names = below.stream().flatMap(one -> names(one).stream()).toList();
+            List<GeneralName> names =
+                    below.stream().flatMap(one -> alternativeNames(one).stream()).toList();
             if ((long) names.size() * (permitted.size() + excluded.size()) > COMPARISONS_MAX) {
                 throw refused("too many names and constraints", issuer);
             }
             for (GeneralName name : names) {
-                if (ofType(excluded, name).stream().anyMatch(base -> mayBeIn(name, base))) {
-                    throw refused(text(name) + " is excluded by a constraint", issuer);
+                if (ofType(excluded, name).stream().anyMatch(base -> overlaps(name, base))) {
+                    throw refused(describe(name) + " is excluded by a constraint", issuer);
                 }
                 List<GeneralName> bases = ofType(permitted, name);
                 if (!bases.isEmpty() && bases.stream().noneMatch(base -> isIn(name, base))) {
-                    throw refused(text(name) + " is not permitted by any constraint", issuer);
+                    throw refused(describe(name) + " is not permitted by any constraint", issuer);
                 }
             }
         } catch (RuntimeException e) {
@@ -67,15 +69,14 @@ final class NameConstraints {
         return wrapped == null ? null : ASN1OctetString.getInstance(wrapped).getOctets();
     }
 
-    private static List<GeneralName> names(X509Certificate certificate) {
+    private static List<GeneralName> alternativeNames(X509Certificate certificate) {
         byte[] names = extension(certificate, CertificateNames.ALTERNATIVE_NAMES);
         return names == null ? List.of() : List.of(GeneralNames.getInstance(names).getNames());
     }
 
     /**
-     * Returns the constraints whose type is in {@link #TYPES}. Each is a <i>base</i>: the domain,
-     * network or mailbox that it permits or excludes. Other types are ignored, or refused if the CA
-     * has marked the extension as critical.
+     * Returns the bases of the constraints whose type is in {@link #TYPES}. Other types are
+     * ignored, or refused if the CA has marked the extension as critical.
      */
     private static List<GeneralName> bases(X509Certificate issuer, GeneralSubtree @Nullable [] all)
             throws RefusedCertificate {
@@ -101,10 +102,10 @@ final class NameConstraints {
      * Like {@link #isIn}, but also true for a wildcard if at least one of the hosts that it stands
      * for is within the constraint. This is the test for excluded names.
      */
-    private static boolean mayBeIn(GeneralName name, GeneralName base) {
-        if (name.getTagNo() == GeneralName.dNSName && string(name).startsWith("*.")) {
-            String parent = string(base).substring(string(base).indexOf('.') + 1);
-            if (parent.equalsIgnoreCase(string(name).substring(2))) {
+    private static boolean overlaps(GeneralName name, GeneralName base) {
+        if (name.getTagNo() == GeneralName.dNSName && stringValue(name).startsWith("*.")) {
+            String parent = stringValue(base).substring(stringValue(base).indexOf('.') + 1);
+            if (parent.equalsIgnoreCase(stringValue(name).substring(2))) {
                 return true;
             }
         }
@@ -113,10 +114,10 @@ final class NameConstraints {
 
     private static boolean isIn(GeneralName name, GeneralName base) {
         return switch (name.getTagNo()) {
-            case GeneralName.dNSName -> isInDomain(string(name), string(base));
+            case GeneralName.dNSName -> isInDomain(stringValue(name), stringValue(base));
             case GeneralName.iPAddress -> isInNetwork(bytes(name), bytes(base));
-            case GeneralName.rfc822Name -> isMailboxIn(string(name), string(base));
-            default -> isInDomain(host(string(name)), string(base));
+            case GeneralName.rfc822Name -> isMailboxIn(stringValue(name), stringValue(base));
+            default -> isInDomain(host(stringValue(name)), stringValue(base));
         };
     }
 
@@ -170,13 +171,13 @@ final class NameConstraints {
     private static String host(String uri) {
         String authority = Objects.requireNonNullElse(URI.create(uri).getAuthority(), "");
         String host = authority.replaceFirst(".*@", "").replaceFirst(":\\d*$", "");
-        if (host.isEmpty() || CertificateNames.address(host) != null) {
+        if (host.isEmpty() || CertificateNames.parseAddress(host) != null) {
             throw new IllegalArgumentException(uri + " has no host name");
         }
         return host;
     }
 
-    private static String string(GeneralName name) {
+    private static String stringValue(GeneralName name) {
         return ((ASN1String) name.getName()).getString();
     }
 
@@ -184,10 +185,10 @@ final class NameConstraints {
         return ASN1OctetString.getInstance(name.getName()).getOctets();
     }
 
-    private static String text(GeneralName name) {
+    private static String describe(GeneralName name) {
         return name.getTagNo() == GeneralName.iPAddress
                 ? "IP address " + NetUtil.bytesToIpAddress(bytes(name))
-                : "\"" + string(name) + "\"";
+                : "\"" + stringValue(name) + "\"";
     }
 
     private static RefusedCertificate refused(String why, X509Certificate issuer) {

@@ -3,7 +3,9 @@ package dev.plinth.server.x509;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 
-/** A certificate breaks a rule. The message begins like Go's, and names the subject. */
+/**
+ * Thrown if a certificate fails verification. The message begins like Go's, and names the subject.
+ */
 public final class RefusedCertificate extends CertificateException {
     private static final long serialVersionUID = 1L;
 
@@ -13,8 +15,8 @@ public final class RefusedCertificate extends CertificateException {
     /** How the message begins if no chain leads to a trusted CA. */
     public static final String UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
 
-    public RefusedCertificate(String rule, X509Certificate certificate) {
-        this(rule + "; certificate " + CertificateNames.subject(certificate));
+    public RefusedCertificate(String reason, X509Certificate certificate) {
+        this(reason + "; certificate " + CertificateNames.subject(certificate));
     }
 
     private RefusedCertificate(String message) {
@@ -24,7 +26,7 @@ public final class RefusedCertificate extends CertificateException {
     }
 
     /** Returns the same refusal with more details at the end of its message. */
-    public RefusedCertificate adding(String details) {
+    public RefusedCertificate withDetails(String details) {
         return new RefusedCertificate(getMessage() + details);
     }
 }

@@ -19,9 +19,9 @@ public interface Agent {
     long idleNanosMax();
 
     /**
-     * Whether the turns that {@link #idleNanosMax} asks for may be delayed by seconds when many
-     * stores of the process (the main store and the keyspaces) want such turns. Return true only if
-     * no client's call waits for these turns.
+     * Whether the turns that {@link #idleNanosMax} asks for may run seconds late. They can be
+     * delayed when such turns are due in many stores (the main store and the keyspaces) at once.
+     * Return true only if no client's call waits for these turns.
      */
     default boolean mayBeLate() {
         return false;

@@ -5,8 +5,8 @@ import java.util.function.LongSupplier;
 import java.util.function.LongToIntFunction;
 
 /**
- * Wraps a component whose {@code doWork} takes the current time as an {@link Agent}, so that a
- * thread can run it.
+ * Turns a component into an {@link Agent}, so that a thread can run it. Unlike an agent, the
+ * component needs the current time as an argument of its {@code doWork}.
  *
  * @param turn the component's {@code doWork}; it gets the monotonic time in nanoseconds, and
  *     returns the amount of work done

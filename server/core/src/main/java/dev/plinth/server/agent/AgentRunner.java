@@ -29,17 +29,18 @@ public interface AgentRunner {
     }
 
     /** Creates the driver of an agent. The agent has no turn before {@link Driver#start}. */
-    Driver drive(Agent agent, Work work);
+    Driver newDriver(Agent agent, Work work);
 
     /**
-     * Returns how many waiting tasks make a socket's event loop too busy to run a turn in place of
-     * the agent's own thread. The default sets no limit.
+     * The number of waiting tasks at which a socket's event loop is too busy for inline turns. In
+     * an <em>inline turn</em>, the event loop runs an agent in place of the agent's own thread. The
+     * default sets no limit.
      */
     default int socketTasksMax() {
         return Integer.MAX_VALUE;
     }
 
-    /** Call this when an agent has thrown in a turn that another thread has run. */
+    /** Call this when an agent has thrown in an inline turn, which its driver does not see. */
     void agentFailed(String name, Throwable cause);
 
     /** Whether an agent has failed, so that the others must not go on. */

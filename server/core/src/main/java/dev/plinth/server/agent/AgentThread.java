@@ -3,8 +3,9 @@ package dev.plinth.server.agent;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Runs an agent on a platform thread. When there is nothing to do, it spins briefly if the machine
- * has a spare core. Then it parks until {@link #wake} or the agent's next deadline.
+ * Runs an {@link Agent} on a platform thread, by calling its {@code doWork} in a loop. Each call is
+ * a <em>turn</em>. When there is nothing to do, the thread spins briefly if the machine has a spare
+ * core. Then it parks until {@link #wake} or the agent's next deadline.
  *
  * <p>Waking costs a volatile read unless the thread is parked. Wake-ups cannot be lost: the thread
  * sets {@code isParked} before its last look at the queues, and producers enqueue before they read
@@ -27,7 +28,7 @@ public final class AgentThread implements AgentRunner.Driver {
     private volatile boolean isStopping;
 
     /**
-     * @param spins how many turns without work to do before parking; 0 if there is no spare core
+     * @param spins how many empty turns to run before parking; 0 if there is no spare core
      * @param onFailure called if the agent throws
      */
     public AgentThread(Agent agent, int spins, FailureHandler onFailure) {
@@ -83,7 +84,7 @@ public final class AgentThread implements AgentRunner.Driver {
                     emptyTurns++;
                     Thread.onSpinWait();
                 } else {
-                    park();
+                    parkIfIdle();
                     emptyTurns = 0;
                 }
             }
@@ -93,7 +94,7 @@ public final class AgentThread implements AgentRunner.Driver {
     }
 
     /** Runs one more turn with {@code isParked} set, and parks unless that turn finds work. */
-    private void park() {
+    private void parkIfIdle() {
         isParked = true;
         long idleNanos = agent.doWork() == 0 ? Math.max(1, agent.idleNanosMax()) : 0;
         if (idleNanos > 0 && !isStopping && isParked) {

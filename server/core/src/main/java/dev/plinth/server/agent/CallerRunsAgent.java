@@ -4,13 +4,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntSupplier;
 
 /**
- * Lets the threads that bring an agent work run its turns themselves, which is called running them
- * <em>inline</em>. One lock decides who runs a turn, and no thread ever waits for that lock. Work
- * stays in order, because only the holder of the lock takes from the agent's queues.
+ * Lets a thread that has queued work for an agent run the agent's turns (calls of {@code doWork})
+ * itself. This is called running them <em>inline</em>. One lock decides who runs a turn, and no
+ * thread ever waits for that lock. Work stays in order, because only the holder of the lock takes
+ * from the agent's queues.
  *
- * <p>No work is forgotten. Each thread sets {@code isDue} before it tries the lock, and each turn
- * clears it before it looks for work. So if a thread finds the lock taken, the holder sees the flag
- * after it has released the lock, and wakes the agent's own thread.
+ * <p>No work is forgotten. Each thread sets {@code isTurnRequested} before it tries the lock, and
+ * each turn clears that flag before it looks for work. So if a thread finds the lock taken, the
+ * holder sees the flag after it has released the lock, and wakes the agent's own thread.
  */
 public final class CallerRunsAgent implements Agent, AgentWaker {
     /** A caller has work of its own, so it leaves further turns to the agent's thread. */
@@ -19,7 +20,7 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
     private final Agent agent;
     private final IntSupplier ordinaryTurn;
     private final AtomicBoolean isLocked = new AtomicBoolean();
-    private final AtomicBoolean isDue = new AtomicBoolean();
+    private final AtomicBoolean isTurnRequested = new AtomicBoolean();
     private volatile Runnable wakeOwnThread = () -> {};
     private volatile boolean isStopped;
 
@@ -51,7 +52,7 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
     /** Runs a turn on the agent's own thread. Returns 0 if another thread has the lock. */
     @Override
     public int doWork() {
-        if (!tryLock()) {
+        if (!requestTurnAndTryLock()) {
             return 0;
         }
         try {
@@ -66,6 +67,10 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
         wakeOwnThread.run();
     }
 
+    /**
+     * Runs ordinary turns inline. This never waits for the lock, but the turns themselves may
+     * block.
+     */
     @Override
     public void runBlocking() {
         runInline(ordinaryTurn);
@@ -78,25 +83,25 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
      * @param turn returns the amount of work done, like {@link Agent#doWork}
      */
     void runInline(IntSupplier turn) {
-        if (!tryLock()) {
+        if (!requestTurnAndTryLock()) {
             return;
         }
         try {
             for (int i = 0; i < INLINE_TURNS_MAX; i++) {
-                if (run(turn) == 0 && !isDue.get()) {
+                if (run(turn) == 0 && !isTurnRequested.get()) {
                     return;
                 }
             }
             // Work may be left, so make unlock() wake the agent's own thread.
-            isDue.set(true);
+            isTurnRequested.set(true);
         } finally {
             unlock();
         }
     }
 
     /**
-     * Allows no further turn, and spins until the current one has ended. So first stop the threads
-     * whose turns may block.
+     * Allows no further turn, and spins until the current one has ended. To keep that spin short,
+     * the caller must first stop the threads whose turns may block.
      */
     public void stop() {
         isStopped = true;
@@ -105,14 +110,14 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
         }
     }
 
-    private boolean tryLock() {
-        isDue.set(true);
+    private boolean requestTurnAndTryLock() {
+        isTurnRequested.set(true);
         return !isStopped && isLocked.compareAndSet(false, true);
     }
 
     private void unlock() {
         isLocked.set(false);
-        if (isDue.get() && !isStopped) {
+        if (isTurnRequested.get() && !isStopped) {
             wake();
         }
     }
@@ -121,9 +126,9 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
         if (isStopped) {
             return 0;
         }
-        // getAndSet also reads the flag, which lets this turn see the work of the threads that set
-        // it.
-        var _ = isDue.getAndSet(false);
+        // Not a plain set: getAndSet also reads the flag. That read makes the queued work of all
+        // threads that have set the flag visible to this turn.
+        var _ = isTurnRequested.getAndSet(false);
         try {
             return turn.getAsInt();
         } catch (Throwable cause) {

@@ -17,28 +17,28 @@ public final class InlineWaker implements AgentWaker {
     private final CallerRunsAgent agent;
     private final IntSupplier shortTurn;
     private final AgentThread.FailureHandler onFailure;
-    private final int tasksMax;
-    private final List<TurnTask> tasks = new ArrayList<>();
+    private final int pendingTasksMax;
+    private final List<TurnTask> turnTasks = new ArrayList<>();
 
     /**
      * @param shortTurn runs in place of {@link Agent#doWork}. It must not block, and must wake the
      *     agent's own thread for the work that it leaves
      * @param onFailure called if a short turn throws
-     * @param sockets the event loops; the first one serves the peers
-     * @param tasksMax an event loop gets no turn while so many tasks wait there
+     * @param eventLoops the event loops; the first one serves the peers
+     * @param pendingTasksMax an event loop gets no turn while at least this many tasks wait there
      */
     public InlineWaker(
             CallerRunsAgent agent,
             IntSupplier shortTurn,
             AgentThread.FailureHandler onFailure,
-            Iterable<EventExecutor> sockets,
-            int tasksMax) {
+            Iterable<EventExecutor> eventLoops,
+            int pendingTasksMax) {
         this.agent = agent;
         this.shortTurn = shortTurn;
         this.onFailure = onFailure;
-        this.tasksMax = tasksMax;
-        for (EventExecutor loop : sockets) {
-            tasks.add(new TurnTask(loop));
+        this.pendingTasksMax = pendingTasksMax;
+        for (EventExecutor loop : eventLoops) {
+            turnTasks.add(new TurnTask(loop));
         }
     }
 
@@ -47,11 +47,12 @@ public final class InlineWaker implements AgentWaker {
         agent.wake();
     }
 
+    /** If the caller is an event loop, queues a short turn there. Otherwise, wakes the agent. */
     @Override
     public void runSoon() {
-        for (int i = 0; i < tasks.size(); i++) {
-            if (tasks.get(i).loop.inEventLoop()) {
-                tasks.get(i).schedule();
+        for (int i = 0; i < turnTasks.size(); i++) {
+            if (turnTasks.get(i).loop.inEventLoop()) {
+                turnTasks.get(i).schedule();
                 return;
             }
         }
@@ -68,11 +69,11 @@ public final class InlineWaker implements AgentWaker {
     }
 
     @Override
-    public void runWithPeers() {
-        if (tasks.isEmpty()) {
+    public void runOnPeerLoop() {
+        if (turnTasks.isEmpty()) {
             wake();
         } else {
-            tasks.getFirst().schedule();
+            turnTasks.getFirst().schedule();
         }
     }
 
@@ -102,9 +103,9 @@ public final class InlineWaker implements AgentWaker {
         }
 
         private boolean hasRoom() {
-            return tasksMax == Integer.MAX_VALUE
-                    || !(loop instanceof SingleThreadEventExecutor queue)
-                    || queue.pendingTasks() < tasksMax;
+            return pendingTasksMax == Integer.MAX_VALUE
+                    || !(loop instanceof SingleThreadEventExecutor executor)
+                    || executor.pendingTasks() < pendingTasksMax;
         }
 
         private boolean trySubmit() {

@@ -13,17 +13,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A producer claims a slot with a compare-and-set on the tail, then publishes the element. The
  * consumer takes it and clears the slot. If a claimed slot has no element yet, the consumer stops
- * there, which preserves the order. Only the consumer writes {@code consumed}, which limits the
- * producers: they can claim a slot only after its element from the previous lap was taken.
+ * there, which preserves the order. The slots form a ring, and a <em>lap</em> is one pass through
+ * it. Only the consumer writes {@code consumed}, which limits the producers: they can claim a slot
+ * only after its element from the previous lap was taken.
  *
  * <p>Publishing and taking elements uses volatile accesses. Producers add an element and then check
  * whether the consumer is parked or busy. With release semantics alone, that check could happen
  * before the element is visible, and a wake-up would be lost.
  *
  * <p>The slots are in chunks, which exist only while they have elements, so an empty queue is small
- * whatever its capacity. A producer adds the chunk of its slot if that is missing. The consumer
- * cannot pass the slot meanwhile. It removes each chunk that it has emptied, and leaves it for the
- * next producer that needs one.
+ * whatever its capacity. If the chunk of a claimed slot is missing, the producer adds it. The
+ * consumer cannot pass that slot meanwhile. The consumer removes each chunk that it has emptied,
+ * and keeps it as the spare for the next producer that needs one.
  */
 public final class MpscQueue<T> {
     private static final VarHandle SLOT = MethodHandles.arrayElementVarHandle(Object[].class);
@@ -64,16 +65,16 @@ public final class MpscQueue<T> {
                 return false;
             }
         } while (!tail.compareAndSet(claimed, claimed + 1));
-        @Nullable Object[] chunk = chunks.get(placeOf(claimed));
+        @Nullable Object[] chunk = chunks.get(chunkIndexOf(claimed));
         SLOT.setVolatile(
-                chunk != null ? chunk : addChunk(placeOf(claimed)),
+                chunk != null ? chunk : addChunk(chunkIndexOf(claimed)),
                 (int) claimed & slotMask,
                 element);
         return true;
     }
 
     /** Returns the index in {@code chunks} for a position, which counts all elements ever added. */
-    private int placeOf(long position) {
+    private int chunkIndexOf(long position) {
         return (int) (position >>> chunkShift) & chunkMask;
     }
 
@@ -81,12 +82,12 @@ public final class MpscQueue<T> {
      * Puts an empty chunk at this index unless another producer was faster. Returns the chunk that
      * is there now.
      */
-    private @Nullable Object[] addChunk(int place) {
+    private @Nullable Object[] addChunk(int chunkIndex) {
         @Nullable Object[] chunk = spare.getAndSet(null);
         if (chunk == null) {
             chunk = new Object[slotMask + 1];
         }
-        @Nullable Object[] other = chunks.compareAndExchange(place, null, chunk);
+        @Nullable Object[] other = chunks.compareAndExchange(chunkIndex, null, chunk);
         if (other == null) {
             return chunk;
         }
@@ -98,7 +99,7 @@ public final class MpscQueue<T> {
     @SuppressWarnings("unchecked")
     public @Nullable T poll() {
         long at = consumed.getPlain();
-        @Nullable Object[] chunk = chunks.get(placeOf(at));
+        @Nullable Object[] chunk = chunks.get(chunkIndexOf(at));
         if (chunk == null) {
             return null;
         }
@@ -109,7 +110,7 @@ public final class MpscQueue<T> {
         }
         SLOT.set(chunk, slot, null);
         if (slot == slotMask) {
-            chunks.set(placeOf(at), null);
+            chunks.set(chunkIndexOf(at), null);
             spare.set(chunk);
         }
         consumed.setRelease(at + 1);
@@ -126,7 +127,7 @@ public final class MpscQueue<T> {
     }
 
     private @Nullable Object elementAt(long position) {
-        @Nullable Object[] chunk = chunks.get(placeOf(position));
+        @Nullable Object[] chunk = chunks.get(chunkIndexOf(position));
         return chunk == null ? null : (Object) SLOT.getVolatile(chunk, (int) position & slotMask);
     }
 

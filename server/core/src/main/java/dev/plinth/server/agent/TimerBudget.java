@@ -3,8 +3,9 @@ package dev.plinth.server.agent;
 /**
  * Limits how often one kind of timer fires in all the stores of a process together: the main store
  * and the keyspaces. Without it, the timers of hundreds of stores could take all of the processor,
- * however little their clients ask for. Within the budget, no timer is delayed. Beyond it, all of
- * them fire less often. Any thread.
+ * however little their clients ask for. Before each firing, the timer's owner calls {@link
+ * #reserve}, which says how long to delay that firing. Within the budget, no timer is delayed.
+ * Beyond it, all of them fire less often. Any thread.
  */
 public final class TimerBudget {
     private final long periodNanos;
@@ -14,7 +15,7 @@ public final class TimerBudget {
 
     private final long delayNanosMax;
 
-    /** The timers that are booked have used the budget until this time. Guarded by this. */
+    /** The firings that are reserved so far use up the budget until this time. Guarded by this. */
     private long spentUntilNanos;
 
     /**
@@ -29,9 +30,10 @@ public final class TimerBudget {
     }
 
     /**
-     * Creates the budget for raft's ticks. Raft counts its timeouts in ticks, so they grow with the
-     * delay. The delay is limited so that a leader still ticks twice in an election timeout,
-     * because its followers' ticks may not be delayed at all.
+     * Creates the budget for raft's ticks. Raft counts its timeouts in ticks, so delayed ticks make
+     * them longer. But a follower in another process may tick without delay, and must still hear
+     * from its leader in time. So the delay is limited: a leader ticks at least twice in an
+     * election timeout.
      *
      * @param groupsMax how many raft groups may tick at the full rate
      */
@@ -42,14 +44,15 @@ public final class TimerBudget {
     }
 
     /**
-     * Books one firing of a timer, and returns by how many nanoseconds the caller must delay it.
+     * Reserves budget for one firing of a timer, and returns by how many nanoseconds the caller
+     * must delay that firing.
      *
      * @param dueNanos when the timer is due: now, or up to a period later
      */
-    public synchronized long book(long dueNanos) {
+    public synchronized long reserve(long dueNanos) {
         // Negative if budget is left. At most one period of unused budget is saved up.
-        long aheadNanos = Math.clamp(spentUntilNanos - dueNanos, -periodNanos, delayNanosMax);
-        spentUntilNanos = dueNanos + aheadNanos + costNanos;
-        return Math.max(0, aheadNanos);
+        long debtNanos = Math.clamp(spentUntilNanos - dueNanos, -periodNanos, delayNanosMax);
+        spentUntilNanos = dueNanos + debtNanos + costNanos;
+        return Math.max(0, debtNanos);
     }
 }

@@ -11,11 +11,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs small periodic tasks on one thread. If a task throws, the member stops, as for any agent.
  *
- * <p>A process may have many stores (keyspaces), each with its own timers. Such a store calls
- * {@link #quiesceWhenIdle}. Its tasks then run together, at most twice a second. While nothing
- * happens, the store is <em>quiescent</em>, and they run only twice a minute. Each store has its
- * own moment in the half minute for that. Otherwise, all stores would shrink and delete their files
- * at once after a common load, which stalls the disk.
+ * <p>A process may have many keyspaces, each a store with its own timers. Such a store calls {@link
+ * #quiesceWhenIdle}. Its tasks then run together, at most twice a second. While nothing happens,
+ * the store is <em>quiescent</em>, and its tasks run only every 30 seconds. These runs are
+ * staggered: each store has its own <em>slot</em> within the 30 seconds. Otherwise, stores that
+ * become idle together would all shrink and delete their files at once, which stalls the disk.
  *
  * <p>Add all tasks before starting the thread.
  */
@@ -27,7 +27,7 @@ public final class Timers implements Agent {
     static final long AWAKE_NANOS = 5_000_000_000L;
 
     /** The time between two runs of the tasks while the store is quiescent. */
-    public static final long QUIESCENT_NANOS = 30_000_000_000L;
+    public static final long QUIESCENT_INTERVAL_NANOS = 30_000_000_000L;
 
     private static final class Task {
         private final long intervalNanos;
@@ -35,7 +35,10 @@ public final class Timers implements Agent {
         /** Returns true when the task is finished and must not run again. */
         private final BooleanSupplier work;
 
-        /** Whether {@link Timers#until} has added the task, so that somebody waits for its end. */
+        /**
+         * Whether {@link Timers#repeatUntil} has added the task, so that somebody waits for its
+         * end.
+         */
         private final boolean isAwaited;
 
         private long dueNanos;
@@ -51,41 +54,44 @@ public final class Timers implements Agent {
     private final Clock clock;
     private final List<Task> tasks = new ArrayList<>();
 
-    private final List<LongSupplier> quiescenceLimits = new ArrayList<>();
+    private final List<LongSupplier> sleepLimits = new ArrayList<>();
     private final long startNanos;
 
     /** When {@link #doWork} last saw activity. */
-    private long activeNanos;
+    private long lastActivityNanos;
 
     /** When a task last ran. */
-    private long workedNanos;
+    private long lastRunNanos;
 
-    /** The store's own moment in each half minute, counted from {@code startNanos}. */
-    private long offsetNanos;
+    /**
+     * Where the store's slot lies in each period of 30 seconds, counted from {@code startNanos}.
+     */
+    private long slotOffsetNanos;
 
     /** Wakes the thread that runs the tasks; null unless they may quiesce. */
     private volatile @Nullable Runnable waker;
 
-    // noteActivity sets the first flag, and idleNanosMax the second. Each then reads the other's
-    // flag, so no wake-up is lost.
+    // noteActivity() sets hasActivity, and idleNanosMax() sets awaitsActivity. Each method then
+    // reads the other flag, so no wake-up is lost.
     private volatile boolean hasActivity;
     private volatile boolean awaitsActivity;
 
     public Timers(Clock clock) {
         this.clock = clock;
         this.startNanos = clock.monotonicNanos();
-        this.activeNanos = startNanos;
-        this.workedNanos = startNanos;
+        this.lastActivityNanos = startNanos;
+        this.lastRunNanos = startNanos;
     }
 
     /**
      * Lets the tasks quiesce while nobody calls {@link #noteActivity}.
      *
-     * @param storeId chooses the store's moment in each half minute
+     * @param storeId chooses the store's slot
      * @param newWaker wakes the thread that runs the tasks
      */
     public void quiesceWhenIdle(long storeId, Runnable newWaker) {
-        offsetNanos = Math.floorMod(storeId, QUIESCENT_NANOS / STEP_NANOS) * STEP_NANOS;
+        slotOffsetNanos =
+                Math.floorMod(storeId, QUIESCENT_INTERVAL_NANOS / STEP_NANOS) * STEP_NANOS;
         waker = newWaker;
     }
 
@@ -97,12 +103,15 @@ public final class Timers implements Agent {
         return waker != null;
     }
 
-    /** Ends each quiescence after as many nanoseconds as the function returns at its beginning. */
-    public void quiesceAtMost(LongSupplier nanos) {
-        quiescenceLimits.add(nanos);
+    /**
+     * Limits how long the thread sleeps while the store is quiescent. The supplier is asked before
+     * each such sleep.
+     */
+    public void addSleepLimit(LongSupplier nanos) {
+        sleepLimits.add(nanos);
     }
 
-    /** Ends the quiescence, and runs the tasks of {@link #until} soon. Any thread. */
+    /** Ends the quiescence, and runs the tasks of {@link #repeatUntil} soon. Any thread. */
     public void noteActivity() {
         Runnable wakeUp = waker;
         if (wakeUp == null) {
@@ -130,7 +139,7 @@ public final class Timers implements Agent {
     /**
      * Runs the task like {@link #every}, until it returns true. No quiescence begins before that.
      */
-    public void until(long intervalNanos, BooleanSupplier work) {
+    public void repeatUntil(long intervalNanos, BooleanSupplier work) {
         tasks.add(new Task(intervalNanos, clock.monotonicNanos(), work, /* isAwaited= */ true));
     }
 
@@ -144,7 +153,7 @@ public final class Timers implements Agent {
         boolean isActive = hasActivity;
         if (isActive) {
             hasActivity = false;
-            activeNanos = clock.monotonicNanos();
+            lastActivityNanos = clock.monotonicNanos();
         }
         int done = 0;
         for (Iterator<Task> all = tasks.iterator(); all.hasNext(); ) {
@@ -154,8 +163,8 @@ public final class Timers implements Agent {
                 if (task.work.getAsBoolean()) {
                     all.remove();
                 }
-                task.dueNanos = nextNanos(task, now);
-                workedNanos = now;
+                task.dueNanos = nextDueNanos(task, now);
+                lastRunNanos = now;
                 done++;
             }
         }
@@ -163,50 +172,52 @@ public final class Timers implements Agent {
     }
 
     /** Returns when a task that has just run is due again. */
-    private long nextNanos(Task task, long now) {
+    private long nextDueNanos(Task task, long now) {
         if (!mayQuiesce()) {
             return now + task.intervalNanos;
         }
-        if (task.intervalNanos == QUIESCENT_NANOS) {
-            // A half-minute task always runs at the store's own moment, also while it is active.
-            return ownMomentAfter(now);
+        if (task.intervalNanos == QUIESCENT_INTERVAL_NANOS) {
+            // A task with this interval runs in the store's slot even while the store is active.
+            return nextSlotAfter(now);
         }
         long lastStep = now - (now - startNanos) % STEP_NANOS;
         return lastStep + Math.ceilDiv(task.intervalNanos, STEP_NANOS) * STEP_NANOS;
     }
 
-    /** Returns the first time after {@code nanos} that is this store's moment in a half minute. */
-    private long ownMomentAfter(long nanos) {
+    /** Returns the time of this store's first slot after {@code nanos}. */
+    private long nextSlotAfter(long nanos) {
         return nanos
-                + QUIESCENT_NANOS
-                - Math.floorMod(nanos - startNanos - offsetNanos, QUIESCENT_NANOS);
+                + QUIESCENT_INTERVAL_NANOS
+                - Math.floorMod(nanos - startNanos - slotOffsetNanos, QUIESCENT_INTERVAL_NANOS);
     }
 
     @Override
     public long idleNanosMax() {
         long now = clock.monotonicNanos();
-        long least = Long.MAX_VALUE;
-        boolean isAwaited = false;
+        long untilDueNanos = Long.MAX_VALUE;
+        boolean hasAwaitedTask = false;
         for (Task task : tasks) {
-            least = Math.min(least, task.dueNanos - now);
-            isAwaited |= task.isAwaited;
+            untilDueNanos = Math.min(untilDueNanos, task.dueNanos - now);
+            hasAwaitedTask |= task.isAwaited;
         }
-        boolean isQuiescent = !isAwaited && now - activeNanos >= AWAKE_NANOS;
-        if (!mayQuiesce() || !(isQuiescent || isAwaited)) {
-            return least;
+        boolean isQuiescent = !hasAwaitedTask && now - lastActivityNanos >= AWAKE_NANOS;
+        // The thread need not wake for activity if the store never quiesces, or is awake and has no
+        // awaited task.
+        if (!mayQuiesce() || !(isQuiescent || hasAwaitedTask)) {
+            return untilDueNanos;
         }
         // Activity ends the quiescence and runs the awaited tasks, so it must wake the thread.
         awaitsActivity = true;
         if (hasActivity) {
             return 0;
         }
-        return isQuiescent ? Math.max(least, quiescentNanos(now)) : least;
+        return isQuiescent ? Math.max(untilDueNanos, quiescentSleepNanos(now)) : untilDueNanos;
     }
 
     /** Returns how long a quiescent store may sleep from now on. */
-    private long quiescentNanos(long now) {
-        long nanos = ownMomentAfter(workedNanos) - now;
-        for (LongSupplier limit : quiescenceLimits) {
+    private long quiescentSleepNanos(long now) {
+        long nanos = nextSlotAfter(lastRunNanos) - now;
+        for (LongSupplier limit : sleepLimits) {
             nanos = Math.min(nanos, limit.getAsLong());
         }
         return nanos;

@@ -1,10 +1,10 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.discovery.DnsNameService;
-import dev.plinth.server.boot.engine.Engine;
-import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
+import dev.plinth.server.boot.engine.StorageOpener;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.extension.StartingMember;
@@ -14,7 +14,7 @@ import dev.plinth.server.boot.formation.JoinedCluster;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.LifecycleLog;
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.boot.takeover.InheritedState.ClosedFiles;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
@@ -24,8 +24,8 @@ import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.observability.LogMetrics;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.observability.WalMetrics;
 import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
@@ -89,14 +89,16 @@ public final class Bootstrap {
     RunningParts start() throws StartException {
         DataDir dir =
                 new DataDir(disk, config.identity().dataDir(), config.identity().walDir(), log);
-        boolean isUsed = dir.isUsed();
+        boolean wasUsedBefore = dir.wasUsedBefore();
         log.info(
-                isUsed ? "server has already been initialized" : "Initialize and start etcd server",
+                wasUsedBefore
+                        ? "server has already been initialized"
+                        : "Initialize and start etcd server",
                 "data-dir",
                 dir.root().toString(),
                 "dir-type",
-                isUsed ? "member" : "empty");
-        new LifecycleLog(config, log).listeners();
+                wasUsedBefore ? "member" : "empty");
+        new LifecycleLog(config, log).logListeners();
         try {
             return start(dir, /* damage= */ null);
         } catch (StartException | RuntimeException e) {
@@ -105,13 +107,13 @@ public final class Bootstrap {
             }
             try {
                 // Start again with the damage's description, so that an extension can repair the
-                // files. Use a new object, because this one's metrics still read the parts of the
-                // failed start.
+                // files. Use a new Bootstrap, because this one's metrics still refer to the
+                // components of the failed start.
                 return new Bootstrap(config, clock, log, lifecycle, extensions, context)
                         .start(dir, String.valueOf(e.getMessage()));
-            } catch (StartException refused) {
-                refused.addSuppressed(e);
-                throw refused;
+            } catch (StartException retryFailure) {
+                retryFailure.addSuppressed(e);
+                throw retryFailure;
             }
         }
     }
@@ -123,51 +125,61 @@ public final class Bootstrap {
      */
     private RunningParts start(DataDir dir, @Nullable String damage) throws StartException {
         RunningParts parts = new RunningParts(log);
-        LifecycleLog life = new LifecycleLog(config, log);
+        LifecycleLog lifecycleLog = new LifecycleLog(config, log);
         // Parts stop in the reverse order, so this writes the last log line of a shutdown.
-        parts.onClose("last line", life::closed);
+        parts.onClose("last line", lifecycleLog::logClosed);
         try {
             SocketLoops sockets =
                     SocketLoops.open(
                             Math.min(4, Runtime.getRuntime().availableProcessors()),
                             config.listeners().reusePort(),
-                            ThreadScheduling::urgently);
+                            ThreadScheduling::withShortSlice);
             parts.onClose("sockets", sockets);
-            // When this runs, the files are closed, so a process that takes over may open them.
+            // During a shutdown, this step runs after the files are closed, so a process that takes
+            // over may then open them.
             parts.onClose("successor", context.onFilesClosed()::run);
-            SocketTable table = context.inheritance().sockets();
-            parts.onClose("inherited sockets", table::closeUnclaimed);
-            BoundPorts ports = new BoundPorts(config.listeners(), sockets, table);
+            SocketTable inheritedSockets = context.inherited().sockets();
+            parts.onClose("inherited sockets", inheritedSockets::closeUnclaimed);
+            BoundPorts ports = new BoundPorts(config.listeners(), sockets, inheritedSockets);
             parts.onClose("ports", ports);
             ports.bind(dir.root());
             // As in etcd, the ports for metrics open only when the files are open. For now, just
             // check that they can be bound.
-            PortCheck.check(
-                    table.toBind(config.listeners().metrics()), config.listeners().reusePort());
+            ListenAddresses.checkBindable(
+                    inheritedSockets.urlsToBind(config.listeners().metrics()),
+                    config.listeners().reusePort());
             if (damage == null) {
                 new StorageCheck(new LinuxSystemView(disk), metrics, log).run(config);
-                life.settings(/* isRestart= */ dir.hasWal());
+                lifecycleLog.logSettings(/* isRestart= */ dir.hasWal());
             }
-            PeerPort peerPort = peerPort(sockets, ports, parts);
+            PeerPort peerPort = createPeerPort(sockets, ports, parts);
             // In a take-over, this waits until the old process has closed its files.
-            ClosedFiles closed = context.inheritance().release().await();
-            StartPlan plan = extensions.plan(new Starting(disk, dir, damage, peerPort, ports));
+            ClosedFiles predecessorFiles = context.inherited().filesClosedWait().await();
+            StartPlan plan =
+                    extensions.plan(new StartingMemberView(disk, dir, damage, peerPort, ports));
             // Null means a restart: the member has a log, and no extension plans another cluster.
             ClusterPlan cluster =
                     plan.cluster() != null || dir.hasWal() ? plan.cluster() : planCluster(peerPort);
             dir.prepare();
             MemberContext memberContext =
                     new MemberContext(
-                            settings(config, plan.isAlone(), cluster == null),
+                            effectiveConfig(config, plan.forcesNewCluster(), cluster == null),
                             dir,
                             disk,
                             clock,
                             metrics,
                             log);
             OpenedMember member =
-                    open(memberContext, cluster, closed, sockets, ports, peerPort, parts);
+                    openAndStart(
+                            memberContext,
+                            cluster,
+                            predecessorFiles,
+                            sockets,
+                            ports,
+                            peerPort,
+                            parts);
             // This is added last, so it writes the first log line of a shutdown.
-            parts.onClose("first line", life::closing);
+            parts.onClose("first line", lifecycleLog::logClosing);
             context.onStarted().accept(member, sockets);
             return parts;
         } catch (StartException | RuntimeException | Error e) {
@@ -180,16 +192,17 @@ public final class Bootstrap {
      * Returns the settings for this start. {@code --force-new-cluster} has an effect only on a
      * restart.
      *
-     * @param isAlone whether an extension's plan asks for the same as that flag
+     * @param planForcesNewCluster whether an extension's plan asks for the same as that flag
      */
-    static ServerConfig settings(ServerConfig flags, boolean isAlone, boolean isRestart) {
+    static ServerConfig effectiveConfig(
+            ServerConfig flags, boolean planForcesNewCluster, boolean isRestart) {
         if (!isRestart) {
             return flags.withoutForcedCluster();
         }
-        return isAlone ? flags.withForcedCluster() : flags;
+        return planForcesNewCluster ? flags.withForcedCluster() : flags;
     }
 
-    private PeerPort peerPort(SocketLoops sockets, BoundPorts ports, RunningParts parts)
+    private PeerPort createPeerPort(SocketLoops sockets, BoundPorts ports, RunningParts parts)
             throws StartException {
         ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
         parts.onClose("lookups of peers", lookups::shutdownNow);
@@ -207,18 +220,18 @@ public final class Bootstrap {
     private ClusterPlan planCluster(PeerPort peerPort) throws StartException {
         // Close incoming peer connections meanwhile, or members that start together would wait for
         // each other's responses.
-        peerPort.turnAway();
+        peerPort.rejectConnections();
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
-        ServerConfig found =
+        ServerConfig discoveredConfig =
                 new InitialMembers(
                                 config,
                                 DnsNameService.ofSystem(),
                                 RouteResolver.of(System.getenv()),
                                 log)
-                        .found();
+                        .discover();
         return config.cluster().isExisting()
-                ? new JoinedCluster(found).plan(remote)
-                : new NewCluster(found).plan(remote);
+                ? new JoinedCluster(discoveredConfig).plan(remote)
+                : new NewCluster(discoveredConfig).plan(remote);
     }
 
     /**
@@ -226,37 +239,38 @@ public final class Bootstrap {
      *
      * @param plan the cluster to found or join; null for a restart
      */
-    private OpenedMember open(
+    private OpenedMember openAndStart(
             MemberContext memberContext,
             @Nullable ClusterPlan plan,
-            ClosedFiles closed,
+            ClosedFiles predecessorFiles,
             SocketLoops sockets,
             BoundPorts ports,
             PeerPort peerPort,
             RunningParts parts)
             throws StartException {
         // The old process's way of writing the log; null unless this is a take-over.
-        WritePath inherited = closed.writePath();
+        WritePath inheritedWritePath = predecessorFiles.writePath();
         EngineOptions options = context.options();
-        if (inherited != null) {
+        if (inheritedWritePath != null) {
             // The old process has just used the database, so its pages are cached.
             options =
                     new EngineOptions(
-                            options.wal().withWritePath(inherited),
+                            options.wal().withWritePath(inheritedWritePath),
                             options.database().withPopulate(false),
                             options.backend(),
                             options.memoryBytes(),
-                            options.exactSnapshotCountMax());
+                            options.forceCheckpointSnapshotCountMax());
         }
-        Engine engine =
-                new EngineOpener(
+        OpenedStorage engine =
+                new StorageOpener(
                                 memberContext.config(),
-                                options.forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes),
+                                options.forMemory(
+                                        MemoryPlan.ofProcess(), MemberCore::systemMemoryBytes),
                                 disk,
                                 clock,
-                                new LogMetrics(metrics),
+                                new WalMetrics(metrics),
                                 log)
-                        .open(memberContext.dir(), plan, closed.log(), parts);
+                        .open(memberContext.dir(), plan, predecessorFiles.log(), parts);
         if (plan == null && isEmpty(engine)) {
             // Old releases left such a log when the first start of a new cluster failed.
             log.warn(
@@ -268,7 +282,7 @@ public final class Bootstrap {
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time. After a take-over there is no
         // such garbage, because the old process has saved the key index.
-        if (inherited == null) {
+        if (inheritedWritePath == null) {
             System.gc();
         }
         return new ProcessAssembly(
@@ -276,16 +290,16 @@ public final class Bootstrap {
                 .start(engine);
     }
 
-    private static boolean isEmpty(Engine engine) {
-        OpenedLog found = engine.found();
-        return found.snapshotIndex() == 0
-                && found.state().isEmpty()
-                && found.entries().isEmpty()
+    private static boolean isEmpty(OpenedStorage engine) {
+        OpenedLog openedLog = engine.openedLog();
+        return openedLog.snapshotIndex() == 0
+                && openedLog.state().isEmpty()
+                && openedLog.entries().isEmpty()
                 && engine.backend().get().consistentIndex() == 0;
     }
 
     /** What the extensions see of the member before its files are open. */
-    private record Starting(
+    private record StartingMemberView(
             Disk disk, DataDir dir, @Nullable String damage, PeerPort port, BoundPorts ports)
             implements StartingMember {
         @Override
@@ -298,9 +312,9 @@ public final class Bootstrap {
                 throws StartException {
             // An extension may wait long for a repair, or until the cluster adds this member, so
             // clients should try another member.
-            ports.client().forEach(BoundPorts.Port::turnAway);
-            ports.clientHttp().forEach(BoundPorts.Port::turnAway);
-            return port.listenMeanwhile(urls, endpoint);
+            ports.client().forEach(BoundPorts.Port::rejectConnections);
+            ports.clientHttp().forEach(BoundPorts.Port::rejectConnections);
+            return port.listenBeforeStart(urls, endpoint);
         }
     }
 }

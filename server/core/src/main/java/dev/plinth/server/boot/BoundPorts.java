@@ -1,6 +1,6 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
@@ -71,18 +71,17 @@ final class BoundPorts implements AutoCloseable {
     void bind(Path dataDir) throws StartException {
         for (Port port : all()) {
             if (!port.url.isUnix() || !mustBindLater(dataDir, Path.of(port.url.host()))) {
-                // The first call binds the socket.
-                var _ = port.socket();
+                var _ = port.getOrBindSocket();
             }
         }
     }
 
     /**
-     * Whether a Unix socket must be bound only after the data directory is created and locked. That
-     * is so if its file belongs in a data directory that does not exist yet, or if another process
-     * listens on it. Binding replaces the socket's file. A member that is started twice by mistake
-     * must fail on the lock of its data directory before it takes the file away from the running
-     * one.
+     * Whether a Unix socket must be bound only after the data directory is created and locked.
+     * There are two cases. Either the socket's file belongs in a data directory that does not exist
+     * yet. Or another process listens on it, and binding would replace that process's file. That
+     * happens if a member is started twice by mistake, and the second process must then fail on the
+     * lock first.
      */
     private static boolean mustBindLater(Path dataDir, Path file) {
         if (!Files.exists(file)) {
@@ -120,7 +119,7 @@ final class BoundPorts implements AutoCloseable {
         }
 
         /** Returns the socket, and binds it first if that has not happened yet. */
-        synchronized ListeningSocket socket() throws StartException {
+        synchronized ListeningSocket getOrBindSocket() throws StartException {
             if (socket == null) {
                 try {
                     socket =
@@ -129,16 +128,16 @@ final class BoundPorts implements AutoCloseable {
                                     isForPeers ? SocketTable.Use.PEERS : SocketTable.Use.CLIENTS,
                                     loops);
                 } catch (IOException e) {
-                    throw new StartException(PortCheck.failure(url, e), e);
+                    throw new StartException(ListenAddresses.bindErrorMessage(url, e), e);
                 }
             }
             return socket;
         }
 
         /** Closes each connection at once, until a listener begins to accept on this socket. */
-        synchronized void turnAway() {
+        synchronized void rejectConnections() {
             if (socket != null) {
-                socket.accept(ListeningSocket.Setup.CLOSE);
+                socket.startAccepting(ListeningSocket.ConnectionInitializer.CLOSE);
             }
         }
 

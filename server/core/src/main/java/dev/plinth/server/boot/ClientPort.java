@@ -2,7 +2,7 @@ package dev.plinth.server.boot;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.server.boot.extension.ClientPorts;
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.ServerStreamHandler;
@@ -51,9 +51,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The listeners for clients. Those for metrics and health start immediately. The others are bound
- * already, and accept connections once the member is ready. With {@code --listen-client-http-urls},
- * gRPC and HTTP have separate ports.
+ * Manages all of a member's listeners for clients. Those for metrics and health start immediately.
+ * The others are bound already, and accept connections once the member is ready. With {@code
+ * --listen-client-http-urls}, gRPC and HTTP have separate ports.
  */
 final class ClientPort implements ClientPorts, AutoCloseable {
 
@@ -70,30 +70,30 @@ final class ClientPort implements ClientPorts, AutoCloseable {
 
     private final ServerConfig config;
     private final Log log;
-    private final SocketLoops transport;
+    private final SocketLoops eventLoops;
     private final BoundPorts ports;
     private final ListenerSecurity security;
-    private final ExecutorService lookups;
+    private final ExecutorService dnsLookups;
 
     /** The limit for all client ports together; null if there is none. */
-    private final @Nullable ConnectionLimit connections;
+    private final @Nullable ConnectionLimit connectionLimit;
 
     private final List<ClientListener> listeners = new ArrayList<>();
     private final List<HttpListener> httpListeners = new ArrayList<>();
 
     private final MemberRouter router = new MemberRouter();
-    private final SharedServices shared;
+    private final SharedServices sharedServices;
 
     /** The services of the main store, as opposed to a keyspace's. {@link #serve} creates them. */
-    private final CompletableFuture<StoreServices> main = new CompletableFuture<>();
+    private final CompletableFuture<StoreServices> mainServices = new CompletableFuture<>();
 
     /** Any listener of {@code --listen-client-urls}; null until one has started. */
-    private volatile @Nullable ClientListener ownListener;
+    private volatile @Nullable ClientListener anyClientListener;
 
     private final AtomicBoolean hasWarnedOfPeerPort = new AtomicBoolean();
 
     /** Sees each request to a metrics port before the usual handler does. */
-    private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
+    private volatile MetricsHttp.Interceptor metricsFilter = MetricsHttp.Interceptor.NONE;
 
     /** The unary gRPC methods that extensions have added. */
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
@@ -111,20 +111,20 @@ final class ClientPort implements ClientPorts, AutoCloseable {
 
     private ClientPort(
             ServerConfig config,
-            SocketLoops transport,
+            SocketLoops eventLoops,
             BoundPorts ports,
             ListenerSecurity security,
-            ExecutorService lookups,
-            @Nullable ConnectionLimit connections,
+            ExecutorService dnsLookups,
+            @Nullable ConnectionLimit connectionLimit,
             Log log) {
         this.config = config;
-        this.transport = transport;
+        this.eventLoops = eventLoops;
         this.ports = ports;
         this.security = security;
-        this.lookups = lookups;
-        this.connections = connections;
+        this.dnsLookups = dnsLookups;
+        this.connectionLimit = connectionLimit;
         this.log = log;
-        this.shared = new SharedServices(config, log);
+        this.sharedServices = new SharedServices(config, log);
     }
 
     ListenerSecurity security() {
@@ -132,14 +132,14 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Reads certificates and keys, without accepting yet.
+     * Reads certificates and keys. It accepts no connections yet.
      *
      * @param clock for the validity periods of certificates
      * @throws StartException if they are not usable
      */
     static ClientPort open(
             ServerConfig config,
-            SocketLoops transport,
+            SocketLoops eventLoops,
             BoundPorts ports,
             InstantSource clock,
             RandomGenerator random,
@@ -149,7 +149,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
         return new ClientPort(
                 config,
-                transport,
+                eventLoops,
                 ports,
                 ListenerSecurity.open(config, clock, random, lookups, log),
                 lookups,
@@ -175,14 +175,14 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                             RESERVED_FILES,
                             filesMax));
         }
-        int most = (int) Math.min(filesMax - RESERVED_FILES, Integer.MAX_VALUE);
+        int connectionsMax = (int) Math.min(filesMax - RESERVED_FILES, Integer.MAX_VALUE);
         return new ConnectionLimit(
-                most,
+                connectionsMax,
                 () ->
                         log.warn(
                                 "too many client connections; new ones wait until others close",
                                 "limit",
-                                most));
+                                connectionsMax));
     }
 
     /** Adds an extension's unary gRPC method. Call this before {@link #serve}. */
@@ -207,20 +207,21 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                         new MetricsHttp(
                                 endpoints,
                                 (request, uri, response, identity) ->
-                                        screen.handle(request, uri, response, identity));
+                                        metricsFilter.handle(request, uri, response, identity));
                 ListeningSocket socket;
                 try {
-                    socket = ports.table().listen(url, SocketTable.Use.CLIENTS, transport);
+                    socket = ports.table().listen(url, SocketTable.Use.CLIENTS, eventLoops);
                 } catch (IOException e) {
-                    throw new StartException(PortCheck.failure(url, e), e);
+                    throw new StartException(ListenAddresses.bindErrorMessage(url, e), e);
                 }
-                // No connection limit: probes must get a response even while clients use up theirs.
+                // No connection limit: probes must get a response even when clients have reached
+                // the limit.
                 httpListeners.add(
-                        HttpListener.routed(
+                        HttpListener.startWithRouter(
                                 socket,
-                                security.ofMetrics(url),
+                                security.forMetricsUrl(url),
                                 Router.to(new Destination(/* methods= */ null, http)),
-                                /* connections= */ null));
+                                /* connectionLimit= */ null));
 
                 log.info("serving metrics", "address", url.text());
             }
@@ -239,26 +240,28 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             return;
         }
         StoreServices store =
-                shared.ofMember(
+                sharedServices.buildForMainStore(
                         new StoreServices.Store(
                                 context,
                                 watchdog,
                                 addedCalls,
                                 addedStreams,
-                                /* guard= */ UnaryOperator.identity()));
+                                /* methodDecorator= */ UnaryOperator.identity()));
         var _ = store.startTimers();
-        router.leadTo(store.destination());
-        main.complete(store);
+        router.setMainStore(store.destination());
+        mainServices.complete(store);
         beforeListening.run();
         listenOnOwnPorts(context.memory());
-        boolean isSplit = !config.listeners().clientHttp().isEmpty();
+        boolean hasSeparateHttpPorts = !config.listeners().clientHttp().isEmpty();
         log.info("ready to serve client requests");
         // One listener may serve two URLs: one with TLS and one without.
         for (ListenUrl url : config.listeners().client()) {
-            url.served().forEach(served -> logServing(served, isSplit ? "grpc" : "grpc+http"));
+            url.servedUrls()
+                    .forEach(served ->
+                            logServing(served, hasSeparateHttpPorts ? "grpc" : "grpc+http"));
         }
         for (ListenUrl url : config.listeners().clientHttp()) {
-            url.served().forEach(served -> logServing(served, "http"));
+            url.servedUrls().forEach(served -> logServing(served, "http"));
         }
     }
 
@@ -269,29 +272,33 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             BoundPorts.Port port = ports.client().get(startedListeners);
             ClientListener listener =
                     ClientListener.start(
-                            port.socket(),
+                            port.getOrBindSocket(),
                             options(memory),
                             router,
-                            security.of(port.url()),
+                            security.forClientUrl(port.url()),
                             servesHttp);
             listeners.add(listener);
-            ownListener = listener;
+            anyClientListener = listener;
         }
         for (; startedHttpListeners < ports.clientHttp().size(); startedHttpListeners++) {
             BoundPorts.Port port = ports.clientHttp().get(startedHttpListeners);
             httpListeners.add(
-                    HttpListener.routed(
-                            port.socket(), security.of(port.url()), router, connections));
+                    HttpListener.startWithRouter(
+                            port.getOrBindSocket(),
+                            security.forClientUrl(port.url()),
+                            router,
+                            connectionLimit));
         }
     }
 
     /**
-     * Returns the setup that serves a gRPC client which has connected to the peer port without TLS,
-     * as etcd 3.5 does. Returns null before clients are served. It also returns null if a client
-     * port has TLS, because the client would get around that. This does not block.
+     * Returns the connection setup for a gRPC client that has connected to the peer port without
+     * TLS. etcd 3.5 serves such clients. Returns null until a client listener has started. It also
+     * returns null if a client port has TLS, because clients could otherwise bypass TLS through the
+     * peer port. This does not block.
      */
-    ListeningSocket.@Nullable Setup forPeerPort() {
-        ClientListener listener = ownListener;
+    ListeningSocket.@Nullable ConnectionInitializer setupForPeerPort() {
+        ClientListener listener = anyClientListener;
         if (listener == null || hasTls()) {
             return null;
         }
@@ -309,44 +316,44 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                 listenOnOwnPorts(memory);
             }
         } catch (StartException e) {
-            // Serving the member's own store tries again, and ends the member if that fails.
+            // serve() tries again, and ends the member if that fails.
             log.warn("cannot open a client port yet", "error", e.getMessage());
         }
     }
 
     @Override
-    public @Nullable StoreServices main() {
-        return main.getNow(null);
+    public @Nullable StoreServices mainServices() {
+        return mainServices.getNow(null);
     }
 
     @Override
-    public CompletionStage<?> mainServed() {
-        return main;
+    public CompletionStage<?> mainServicesReady() {
+        return mainServices;
     }
 
     @Override
     public StoreServices servicesOf(StoreServices.Store store) throws StartException {
-        return shared.ofOther(store);
+        return sharedServices.buildForKeyspace(store);
     }
 
     @Override
     public List<Channel> mainConnections() {
-        return router.connections();
+        return router.mainConnections();
     }
 
     @Override
     public List<Channel> routeWith(Router next) {
-        return router.handOver(next);
+        return router.delegateTo(next);
     }
 
     @Override
-    public void sparePeerLoop() {
-        transport.sparePeerLoop();
+    public void limitClientsOnPeerLoop() {
+        eventLoops.limitClientsOnPeerLoop();
     }
 
     @Override
-    public void screenMetricsWith(MetricsHttp.Screen next) {
-        screen = next;
+    public void setMetricsFilter(MetricsHttp.Interceptor next) {
+        metricsFilter = next;
     }
 
     /**
@@ -355,19 +362,19 @@ final class ClientPort implements ClientPorts, AutoCloseable {
      * keyspaces.
      */
     @Override
-    public AutoCloseable listen(ListenUrl url, Router chooser, MemoryBudget memory)
+    public AutoCloseable listen(ListenUrl url, Router portRouter, MemoryBudget memory)
             throws IOException {
-        String obstacle = isClosed ? STOPPING : portObstacle(url.port());
+        String obstacle = isClosed ? STOPPING : whyPortUnavailable(url.port());
         if (obstacle != null) {
             throw new IOException(obstacle);
         }
         ListeningSocket socket;
         try {
-            socket = ports.table().listen(url, SocketTable.Use.KEYSPACE, transport);
+            socket = ports.table().listen(url, SocketTable.Use.KEYSPACE, eventLoops);
         } catch (IOException e) {
-            throw new IOException(PortCheck.failure(url, e), e);
+            throw new IOException(ListenAddresses.bindErrorMessage(url, e), e);
         }
-        ClientListener listener = acceptUnlessClosed(socket, url, chooser, memory);
+        ClientListener listener = acceptUnlessClosed(socket, url, portRouter, memory);
         if (listener == null) {
             socket.close();
             throw new IOException(STOPPING);
@@ -382,13 +389,17 @@ final class ClientPort implements ClientPorts, AutoCloseable {
 
     /** Starts a listener on the socket. Returns null if the member is stopping. */
     private synchronized @Nullable ClientListener acceptUnlessClosed(
-            ListeningSocket socket, ListenUrl url, Router chooser, MemoryBudget memory) {
+            ListeningSocket socket, ListenUrl url, Router portRouter, MemoryBudget memory) {
         if (isClosed) {
             return null;
         }
         ClientListener listener =
                 ClientListener.start(
-                        socket, options(memory), chooser, security.of(url), /* servesHttp= */ true);
+                        socket,
+                        options(memory),
+                        portRouter,
+                        security.forClientUrl(url),
+                        /* servesHttp= */ true);
         listeners.add(listener);
         return listener;
     }
@@ -399,7 +410,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
      * open later.
      */
     @Override
-    public @Nullable String portObstacle(int port) {
+    public @Nullable String whyPortUnavailable(int port) {
         ServerConfig.Listeners own = config.listeners();
         if (own.client().stream().allMatch(ListenUrl::isUnix)) {
             return "--listen-client-urls has only Unix sockets";
@@ -413,7 +424,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
 
     @Override
     public int connectionsMax() {
-        return connections == null ? Integer.MAX_VALUE : connections.connectionsMax();
+        return connectionLimit == null ? Integer.MAX_VALUE : connectionLimit.connectionsMax();
     }
 
     @Override
@@ -449,8 +460,10 @@ final class ClientPort implements ClientPorts, AutoCloseable {
      * limit.
      */
     private int streamsMax() {
-        long most = config.requests().concurrentStreamsMax();
-        return most == 0 ? Integer.MAX_VALUE : (int) Math.min(most, Integer.MAX_VALUE);
+        long configuredMax = config.requests().concurrentStreamsMax();
+        return configuredMax == 0
+                ? Integer.MAX_VALUE
+                : (int) Math.min(configuredMax, Integer.MAX_VALUE);
     }
 
     private ListenerOptions options(MemoryBudget memory) {
@@ -461,8 +474,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                 clients.pingIntervalNanos(),
                 clients.pingTimeoutNanos(),
                 memory,
-                clients.usesCertificates(),
-                connections);
+                clients.hasClientCertAuth(),
+                connectionLimit);
     }
 
     @Override
@@ -475,13 +488,13 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             open = List.copyOf(listeners);
             openHttp = List.copyOf(httpListeners);
         }
-        if (ports.table().isHandedOver()) {
+        if (ports.table().isHandingOver()) {
             handOver(open, openHttp);
         } else {
             stop(open, openHttp);
         }
-        shared.close();
-        lookups.shutdownNow();
+        sharedServices.close();
+        dnsLookups.shutdownNow();
     }
 
     /**
@@ -490,7 +503,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
      */
     private void handOver(List<ClientListener> open, List<HttpListener> openHttp) {
         ports.table().stopAccepting();
-        transport.awaitAccepted();
+        eventLoops.awaitAccepted();
         List<Channel> all = new ArrayList<>();
         open.forEach(listener -> all.addAll(listener.connections()));
         openHttp.forEach(listener -> all.addAll(listener.connections()));
@@ -506,7 +519,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
 
     private void stop(List<ClientListener> open, List<HttpListener> openHttp) {
         openHttp.forEach(HttpListener::close);
-        open.forEach(ClientListener::acceptNoMore);
+        open.forEach(ClientListener::stopAccepting);
         // If the member was never ready, these sockets have no listener, but clients may wait
         // there.
         ports.client().forEach(BoundPorts.Port::close);
@@ -524,7 +537,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     private void awaitCalls() {
-        StoreServices store = main();
+        StoreServices store = mainServices();
         try {
             if (store != null) {
                 store.awaitCalls();

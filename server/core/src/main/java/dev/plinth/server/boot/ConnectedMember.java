@@ -2,11 +2,11 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.DamageSetup;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.PromotionMetrics;
 import dev.plinth.server.clients.api.LocalLeases;
 import dev.plinth.server.clients.context.ClusterActions;
@@ -23,7 +23,7 @@ import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.peer.endpoints.ForwardedPromotions;
 import dev.plinth.server.replication.peer.endpoints.HashEndpoint;
-import dev.plinth.server.replication.peer.endpoints.LeaderLeases;
+import dev.plinth.server.replication.peer.endpoints.LeaseForwarder;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHttp;
@@ -43,27 +43,27 @@ import java.util.function.UnaryOperator;
 
 /**
  * A member whose loops run and whose services exist, but which listens on no port. {@link
- * MemberAssembly#connect} creates it. The caller then starts its timers and serves it to clients
+ * MemberAssembly#startLoops} creates it. The caller then starts its timers and serves it to clients
  * and peers.
  */
 public final class ConnectedMember {
     /**
-     * The way to the other members.
+     * What this member needs to work with the other members.
      *
      * @param dialer for all requests besides raft's messages
      * @param fitToLead finds the members that may become the next leader; see {@link
-     *     dev.plinth.server.boot.extension.MemberExtension#fitToLead}
+     *     dev.plinth.server.boot.extension.MemberExtension#membersFitToLead}
      */
     public record Peers(
             PeerTransport transport,
             PeerDialer dialer,
             Supplier<CompletionStage<Set<Long>>> fitToLead) {}
 
-    private final Engine engine;
+    private final OpenedStorage engine;
     private final SuccessorFinder successorFinder;
     private final Loops loops;
     private final LocalLeases localLeases;
-    private final ClusterCalls members;
+    private final ClusterCalls membershipCalls;
     private ServiceContext services;
     private final PeriodicTasks periodic;
     private final Timers timers;
@@ -71,13 +71,13 @@ public final class ConnectedMember {
     /**
      * Starts the loops, and creates the services and the periodic tasks.
      *
-     * @param forClients limits what clients can do to the membership
+     * @param restrictForClients limits what clients can do to the membership
      * @param startAgain restarts the member, if a damaged database requires that
      */
     ConnectedMember(
             MemberAssembly assembly,
             Peers peers,
-            UnaryOperator<ClusterCalls> forClients,
+            UnaryOperator<ClusterCalls> restrictForClients,
             Runnable startAgain)
             throws StartException {
         MemberContext context = assembly.context;
@@ -88,75 +88,76 @@ public final class ConnectedMember {
         engine = assembly.engine();
         MemberCore core = assembly.core();
         Consensus consensus = core.consensus();
-        ConsensusMember local = consensus.member();
+        ConsensusMember localMember = consensus.member();
         PeerTransport transport = peers.transport();
 
         RemoteCluster remote = new RemoteCluster(PeerHttp.keepingConnections(peers.dialer()));
-        CorruptionSchedule corruption =
-                new CorruptionSchedule(config, local, engine.store(), remote, log);
+        CorruptionCheckScheduler corruption =
+                new CorruptionCheckScheduler(config, localMember, engine.store(), remote, log);
         // A member that founds a cluster has initial peers, and one that joins has existing
         // members.
-        boolean isRestart = engine.peers().isEmpty() && engine.existing().isEmpty();
-        corruption.checkStart(isRestart);
+        boolean isRestart = engine.initialPeers().isEmpty() && engine.existingMembers().isEmpty();
+        corruption.checkAtStart(isRestart);
 
         // Create the pools before the loops, so that they stop after the loops, which pass tasks to
         // them.
         CallThreads threads = assembly.threads.calls().get();
         successorFinder =
-                new SuccessorFinder(local, transport, engine.alarms()::suspects, peers.fitToLead());
+                new SuccessorFinder(
+                        localMember, transport, engine.alarms()::mayBeCorrupt, peers.fitToLead());
         Consumer<Timers> addDamageTasks =
-                new DamageSetup(context).watch(engine, core, successorFinder, startAgain);
+                new DamageSetup(context).createTasks(engine, core, successorFinder, startAgain);
         loops =
                 new Loops(
                         clock,
                         context.metrics(),
                         assembly.threads.agents(),
-                        assembly.files().parts());
-        loops.start(engine, consensus, transport, assembly.threads.sockets());
+                        assembly.openedMember().parts());
+        loops.start(engine, consensus, transport, assembly.threads.eventLoops());
 
         localLeases =
                 new LocalLeases(
-                        local,
+                        localMember,
                         engine.lessor(),
                         (int) config.requests().requestBytesMax(),
                         threads.background(),
                         threads.reads(),
                         clock);
-        members =
+        membershipCalls =
                 new ClusterOperations(
-                        local,
+                        localMember,
                         engine.membership()::view,
                         transport,
-                        new ForwardedPromotions(local, peers.dialer(), timeoutNanos, clock),
+                        new ForwardedPromotions(localMember, peers.dialer(), timeoutNanos, clock),
                         new PromotionMetrics(context.metrics()),
                         new ClusterOperations.Settings(config.cluster().isStrictReconfig(), clock));
         RemoteCluster remoteForUpgrades = new RemoteCluster(new PeerHttp(peers.dialer()));
         ClusterActions cluster =
                 new ClusterActions(
-                        forClients.apply(members),
-                        new LeaderLeases(
-                                local,
+                        restrictForClients.apply(membershipCalls),
+                        new LeaseForwarder(
+                                localMember,
                                 localLeases,
                                 peers.dialer(),
                                 threads.reads(),
                                 timeoutNanos,
                                 clock),
-                        new Downgrades(local, log),
+                        new Downgrades(localMember, log),
                         new Upgrades(
-                                local,
+                                localMember,
                                 other ->
                                         remoteForUpgrades.highestVersion(
-                                                other.peerUrls(), Upgrades.ASK_NANOS),
+                                                other.peerUrls(), Upgrades.ASK_TIMEOUT_NANOS),
                                 threads.background(),
                                 log));
         services =
-                core.services(
+                core.newServiceContext(
                         context, engine, cluster, threads, assembly.passwords, assembly.random);
 
         // Registers a gauge for each state in which this store refuses valid calls.
-        new MemberMetrics(context.metrics()).obstacles(services.state());
-        periodic = new PeriodicTasks(context, engine, core.received(), services, remote);
-        timers = periodic.timers(consensus, core.auth(), corruption);
+        new MemberMetrics(context.metrics()).registerRefusalGauges(services.state());
+        periodic = new PeriodicTasks(context, engine, core.receivedSnapshots(), services, remote);
+        timers = periodic.createTimers(consensus, core.auth(), corruption);
         addDamageTasks.accept(timers);
         SlowReadLog slowReads =
                 new SlowReadLog(
@@ -164,7 +165,7 @@ public final class ConnectedMember {
                         consensus::failedReadIndexes,
                         timeoutNanos,
                         log);
-        timers.every(TimeUnit.SECONDS.toNanos(1), slowReads::turn);
+        timers.every(TimeUnit.SECONDS.toNanos(1), slowReads::logNewWarnings);
     }
 
     public ServiceContext services() {
@@ -175,14 +176,14 @@ public final class ConnectedMember {
      * Puts this store's calls under the process's fair scheduler, with the name of the keyspace, or
      * {@link Fairness#MAIN} for the main store. Call this before the calls are served.
      */
-    public void share(Fairness fairness, String keyspace, RunningParts running) {
-        services = services.sharing(fairness, keyspace);
-        running.onClose("share", services.scheduler());
+    public void joinFairScheduler(Fairness fairness, String keyspace, RunningParts parts) {
+        services = services.withScheduler(fairness, keyspace);
+        parts.onClose("share", services.scheduler());
     }
 
     /** The calls that change the membership, without the limits that apply to clients. */
-    public ClusterCalls members() {
-        return members;
+    public ClusterCalls membershipCalls() {
+        return membershipCalls;
     }
 
     public Loops loops() {

@@ -1,6 +1,6 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.clients.status.DamagedHttp;
@@ -27,10 +27,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a damaged database from causing a crash loop. The first start that cannot open it fails, so
- * that whoever has started the member sees that. If the next start meets the same damage, its
- * process stays: it responds to probes, and tries again from time to time, since the operator or
- * the other members may have helped.
+ * Keeps a damaged database from causing a crash loop. The first start fails if it cannot open the
+ * database, so that whoever has started the member notices. If the next start meets the same
+ * damage, the process keeps running. It responds to health probes, and tries again from time to
+ * time, since the operator or the other members may have made a start possible.
  */
 final class CrashLoopGuard {
     private static final long PAUSE_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
@@ -63,8 +63,8 @@ final class CrashLoopGuard {
     }
 
     /**
-     * Starts the member, and returns once it runs. Only damage that an earlier start has met too
-     * leads to further attempts; other failures are thrown.
+     * Starts the member, and returns once it runs. It retries only if the database has the same
+     * damage as at the previous start. Other failures are thrown.
      */
     RunningParts start(Attempt attempt) throws StartException {
         for (long pauseNanos = PAUSE_NANOS_MIN;
@@ -75,8 +75,8 @@ final class CrashLoopGuard {
                 clearMark();
                 return parts;
             } catch (StartException | RuntimeException e) {
-                String damage = DamageException.inDatabase(e);
-                if (damage == null || !isRepeated(damage)) {
+                String damage = DamageException.findDatabaseDamage(e);
+                if (damage == null || !recordAndCheckRepeated(damage)) {
                     throw e;
                 }
                 log.error(
@@ -96,7 +96,7 @@ final class CrashLoopGuard {
      * Whether the last start has met this damage too. If not, records the damage for the next
      * start.
      */
-    private boolean isRepeated(String damage) {
+    private boolean recordAndCheckRepeated(String damage) {
         try {
             if (mark.isSet() && mark.text().equals(damage.strip())) {
                 return true;
@@ -125,7 +125,7 @@ final class CrashLoopGuard {
                     SocketLoops.open(
                             /* loops= */ 1,
                             config.listeners().reusePort(),
-                            ThreadScheduling::urgently);
+                            ThreadScheduling::withShortSlice);
             parts.onClose("sockets", sockets);
             ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
             parts.onClose("lookups", lookups::shutdownNow);
@@ -133,13 +133,13 @@ final class CrashLoopGuard {
                     ListenerSecurity.open(
                             config, InstantSource.system(), new SecureRandom(), lookups, log);
             for (ListenUrl url : config.listeners().metrics()) {
-                listen(url, security.ofMetrics(url), sockets, parts);
+                listen(url, security.forMetricsUrl(url), sockets, parts);
             }
             for (ListenUrl url :
                     config.listeners().clientHttp().isEmpty()
                             ? config.listeners().client()
                             : config.listeners().clientHttp()) {
-                listen(url, security.of(url), sockets, parts);
+                listen(url, security.forClientUrl(url), sockets, parts);
             }
             TimeUnit.NANOSECONDS.sleep(nanos);
         } catch (InterruptedException e) {
@@ -152,15 +152,18 @@ final class CrashLoopGuard {
             ListenUrl url, @Nullable ServerTls tls, SocketLoops sockets, RunningParts parts)
             throws StartException {
         try {
-            parts.onClose("socket file", () -> PortCheck.removeSocket(url, log));
-            // PortCheck.address also deletes a socket file that an earlier process has left.
+            parts.onClose("socket file", () -> ListenAddresses.removeSocket(url, log));
+            // prepareAddress deletes a socket file that an earlier process has left.
             parts.onClose(
                     "http listener",
                     HttpListener.start(
-                            PortCheck.address(url, sockets), sockets, tls, new DamagedHttp()));
+                            ListenAddresses.prepareAddress(url, sockets),
+                            sockets,
+                            tls,
+                            new DamagedHttp()));
             log.info("serving probes only, and no client traffic", "address", url.text());
         } catch (IOException e) {
-            throw new StartException(PortCheck.failure(url, e), e);
+            throw new StartException(ListenAddresses.bindErrorMessage(url, e), e);
         }
     }
 }

@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 final class DryRunStart {
     private static final int STARTS = 2;
     private static final int FILE_BYTES = 512 << 10;
-    private static final long SERVING_SECONDS = 30;
+    private static final long START_TIMEOUT_SECONDS = 30;
 
     private static final EngineOptions OPTIONS =
             new EngineOptions(
@@ -52,7 +52,8 @@ final class DryRunStart {
         try (MemoryDisk disk = new MemoryDisk()) {
             List<String> flags = List.of("--data-dir=/rehearsal");
             ServerConfig config =
-                    ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
+                    ConfigRules.buildConfig(
+                                    new FlagParser(FlagTable.standard()).parse(flags).values())
                             .withoutListeners();
             ClosedLog closed = null;
             for (int i = 0; i < STARTS; i++) {
@@ -97,11 +98,12 @@ final class DryRunStart {
                         inherited,
                         (member, _) -> wal.set(member.wal()),
                         /* onFilesClosed= */ () -> {});
-        Lifecycle lifecycle = new Lifecycle(silent, /* halt= */ () -> {}, /* onServing= */ _ -> {});
+        Lifecycle lifecycle =
+                new Lifecycle(silent, /* haltEmbedded= */ () -> {}, /* onServing= */ _ -> {});
         Extensions extensions = Extensions.load(config, /* environment= */ null, clock, silent);
         try (RunningParts _ =
                 new Bootstrap(config, clock, silent, lifecycle, extensions, context).start()) {
-            lifecycle.serving().get(SERVING_SECONDS, TimeUnit.SECONDS);
+            lifecycle.serving().get(START_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         }
         return Objects.requireNonNull(wal.get()).closedLog().orElse(null);
     }

@@ -27,11 +27,11 @@ import java.util.function.Consumer;
  * environment variables and signals, and writes its log to the given sink.
  *
  * <p>A standalone server ends its process when its member cannot continue. An embedded member tells
- * the program instead, with an {@link End}. Any thread.
+ * the program instead, with an {@link EndReason}. Any thread.
  */
 public final class EmbeddedMember implements AutoCloseable {
     /** Why a member has ended by itself. */
-    public enum End {
+    public enum EndReason {
         /** Continuing could lose acknowledged writes. The program must still close the member. */
         FAILED,
         /** It could not serve clients, for example because of a port in use. It is closed. */
@@ -59,7 +59,7 @@ public final class EmbeddedMember implements AutoCloseable {
      * @param flags the server's command-line flags
      * @param sink receives the log; flags about logging have no effect
      * @param onFailure called on one of the member's threads if the member cannot continue, for any
-     *     of the reasons in {@link End}
+     *     of the reasons in {@link EndReason}
      * @throws StartException with the message that an operator would see
      */
     public static EmbeddedMember start(List<String> flags, LogSink sink, Runnable onFailure)
@@ -74,18 +74,19 @@ public final class EmbeddedMember implements AutoCloseable {
      *     #close} unless the member fails while it closes
      * @throws StartException with the message that an operator would see
      */
-    public static EmbeddedMember start(List<String> flags, LogSink sink, Consumer<End> onEnd)
+    public static EmbeddedMember start(List<String> flags, LogSink sink, Consumer<EndReason> onEnd)
             throws StartException {
         return start(flags, new SystemClock(), sink, onEnd);
     }
 
     /** Starts a member like the method above, with the caller's clock. */
-    static EmbeddedMember start(List<String> flags, Clock clock, LogSink sink, Consumer<End> onEnd)
+    static EmbeddedMember start(
+            List<String> flags, Clock clock, LogSink sink, Consumer<EndReason> onEnd)
             throws StartException {
         ServerConfig config;
         try {
             config =
-                    ConfigRules.conclude(
+                    ConfigRules.buildConfig(
                             new FlagParser(FlagTable.standard()).parse(flags).values());
         } catch (FlagException | ConfigException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
@@ -93,7 +94,8 @@ public final class EmbeddedMember implements AutoCloseable {
         return start(config, clock, sink, onEnd);
     }
 
-    static EmbeddedMember start(ServerConfig config, Clock clock, LogSink sink, Consumer<End> onEnd)
+    static EmbeddedMember start(
+            ServerConfig config, Clock clock, LogSink sink, Consumer<EndReason> onEnd)
             throws StartException {
         Log log = new Log(sink, "");
         Extensions extensions;
@@ -106,7 +108,7 @@ public final class EmbeddedMember implements AutoCloseable {
         Runnable fail =
                 () -> {
                     if (hasEnded.compareAndSet(false, true)) {
-                        onEnd.accept(End.FAILED);
+                        onEnd.accept(EndReason.FAILED);
                     }
                 };
         // An embedded member does not notify systemd, because the process belongs to the program.
@@ -137,13 +139,13 @@ public final class EmbeddedMember implements AutoCloseable {
      *
      * @throws StartException if that takes too long or will never happen
      */
-    public void awaitServing(Duration most) throws StartException, InterruptedException {
+    public void awaitServing(Duration timeout) throws StartException, InterruptedException {
         try {
-            lifecycle.serving().get(most.toNanos(), TimeUnit.NANOSECONDS);
+            lifecycle.serving().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException e) {
             throw new StartException("clients are not served: " + e.getCause(), e);
         } catch (TimeoutException e) {
-            throw new StartException("clients are not served after " + most, e);
+            throw new StartException("clients are not served after " + timeout, e);
         }
     }
 
@@ -152,20 +154,21 @@ public final class EmbeddedMember implements AutoCloseable {
      * failed is left open: nothing more may be written then, so the program decides when to close
      * it.
      *
-     * @param code the exit code that a standalone server would have; 0 if the member was removed
+     * @param exitCode the exit code that a standalone server would have; 0 if the member was
+     *     removed
      * @param hasEnded set by whoever calls {@code onEnd}, so that it is called only once
      */
-    private void closeItself(int code, AtomicBoolean hasEnded, Consumer<End> onEnd) {
-        boolean isFirst = !isClosing && hasEnded.compareAndSet(false, true);
+    private void closeItself(int exitCode, AtomicBoolean hasEnded, Consumer<EndReason> onEnd) {
+        boolean shouldClose = !isClosing && hasEnded.compareAndSet(false, true);
         try {
-            if (isFirst) {
+            if (shouldClose) {
                 parts.close();
             }
         } finally {
             closedItself.complete(null);
         }
-        if (isFirst) {
-            onEnd.accept(code == 0 ? End.REMOVED : End.NOT_SERVING);
+        if (shouldClose) {
+            onEnd.accept(exitCode == 0 ? EndReason.REMOVED : EndReason.NOT_SERVING);
         }
     }
 

@@ -23,8 +23,9 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Combines the extensions that are on the class path and that the flags ask for. An extension is an
- * optional feature, such as the backup. Each call goes to all of them.
+ * Combines all enabled extensions into one, and passes each call to all of them. An extension is an
+ * optional feature, such as the backup. It is enabled if it is on the class path and the flags ask
+ * for it.
  */
 final class Extensions implements MemberExtension {
     private final List<MemberExtension> all;
@@ -47,17 +48,18 @@ final class Extensions implements MemberExtension {
         for (ExtensionProvider provider :
                 ServiceLoader.load(ExtensionProvider.class, Extensions.class.getClassLoader())) {
             modules.add(provider.module());
-            MemberExtension made = provider.create(config, environment, clock, log);
-            if (made != null) {
-                all.add(made);
+            MemberExtension extension = provider.create(config, environment, clock, log);
+            if (extension != null) {
+                all.add(extension);
             }
         }
         String steward = "plinth-steward";
-        require(config.clients().auditLog() != null, "--audit-log", "plinth-server-audit", modules);
-        require(config.backup().isOn(), "--backup-url", "plinth-server-backup", modules);
-        require(config.steward().hasAutopilot(), "--autopilot", steward, modules);
-        require(config.steward().repairsItself(), "--auto-repair", steward, modules);
-        require(config.steward().isPod(), "--stateful-set", steward, modules);
+        requireModule(
+                config.clients().auditLog() != null, "--audit-log", "plinth-server-audit", modules);
+        requireModule(config.backup().isOn(), "--backup-url", "plinth-server-backup", modules);
+        requireModule(config.steward().hasAutopilot(), "--autopilot", steward, modules);
+        requireModule(config.steward().repairsItself(), "--auto-repair", steward, modules);
+        requireModule(config.steward().isPod(), "--stateful-set", steward, modules);
         return new Extensions(all);
     }
 
@@ -65,9 +67,10 @@ final class Extensions implements MemberExtension {
      * Throws if a flag needs a missing module. The core parses the flags of extensions, and must
      * not ignore one whose module is missing.
      */
-    private static void require(boolean isAsked, String flag, String module, List<String> present)
+    private static void requireModule(
+            boolean isFlagSet, String flag, String module, List<String> present)
             throws ConfigException {
-        if (isAsked && !present.contains(module)) {
+        if (isFlagSet && !present.contains(module)) {
             throw new ConfigException(flag + " needs " + module + " on the class path");
         }
     }
@@ -81,7 +84,7 @@ final class Extensions implements MemberExtension {
                 return plan;
             }
         }
-        return new StartPlan(/* cluster= */ null, /* isAlone= */ false);
+        return new StartPlan(/* cluster= */ null, /* forcesNewCluster= */ false);
     }
 
     @Override
@@ -121,36 +124,42 @@ final class Extensions implements MemberExtension {
         }
     }
 
+    /**
+     * Tells all extensions that the cluster knows the member, which now begins to serve clients.
+     */
     @Override
     public void announced() {
         all.forEach(MemberExtension::announced);
     }
 
     @Override
-    public long operations() {
-        return all.stream().mapToLong(MemberExtension::operations).sum();
+    public long operationCount() {
+        return all.stream().mapToLong(MemberExtension::operationCount).sum();
     }
 
     /**
      * Asks all extensions which members are fit to lead, and takes the first set that is not empty.
      */
     @Override
-    public CompletionStage<Set<Long>> fitToLead() {
+    public CompletionStage<Set<Long>> membersFitToLead() {
         return all.stream()
-                .map(MemberExtension::fitToLead)
+                .map(MemberExtension::membersFitToLead)
                 .reduce(
-                        MemberExtension.super.fitToLead(),
+                        MemberExtension.super.membersFitToLead(),
                         (some, more) ->
                                 some.thenCombine(
                                         more, (first, second) -> first.isEmpty() ? second : first));
     }
 
-    /** Tells all extensions of the removal. Returns whether any wants another member to start. */
+    /**
+     * Tells all extensions that the member was removed. Returns whether any of them wants the
+     * process to start a new member.
+     */
     @Override
-    public boolean removed() {
+    public boolean onRemoved() {
         boolean startsAgain = false;
         for (MemberExtension each : all) {
-            startsAgain |= each.removed();
+            startsAgain |= each.onRemoved();
         }
         return startsAgain;
     }
@@ -162,6 +171,10 @@ final class Extensions implements MemberExtension {
         }
     }
 
+    /**
+     * Tells all extensions that the process is about to halt after a failure, without an orderly
+     * stop.
+     */
     @Override
     public void halting() {
         all.forEach(MemberExtension::halting);

@@ -28,10 +28,10 @@ public final class Main {
     }
 
     /**
-     * Keeps half of the cores free of virtual threads. Puts and gets run on other threads. Those
-     * stay fast when a thousand virtual threads wake up at once, for example those that serve the
-     * observers of an election. The virtual machine reads the property when the first virtual
-     * thread starts.
+     * Keeps half of the cores free of virtual threads. Puts and gets do not run on virtual threads,
+     * so they stay fast when a thousand virtual threads wake up at once, such as those that serve
+     * the observers of an election. The JVM reads the property when the first virtual thread
+     * starts.
      */
     private static void limitVirtualThreads() {
         String parallelism = "jdk.virtualThreadScheduler.parallelism";

@@ -1,10 +1,10 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.status.DiskWatchdog;
@@ -24,29 +24,29 @@ import java.util.function.UnaryOperator;
 /**
  * Assembles a member from its opened files, on the threads and with the peers that it is given. It
  * opens no sockets, so it can build both the main store's member and each replica of a keyspace.
- * Nothing runs until {@link #connect} starts the loops and returns a {@link ConnectedMember}.
+ * Nothing runs until {@link #startLoops} starts the loops and returns a {@link ConnectedMember}.
  */
 public final class MemberAssembly {
     final MemberContext context;
     final MemberThreads threads;
     final SecureRandom random;
     final Passwords passwords;
-    private final Engine engine;
+    private final OpenedStorage engine;
     private final MemberCore core;
-    private final OpenedMember files;
+    private final OpenedMember openedMember;
 
     /**
      * @param parts gets every part that must be stopped, as soon as it runs
-     * @param removal runs when the cluster has removed the member
+     * @param onRemoved runs when the cluster has removed the member
      */
     public MemberAssembly(
             MemberContext context,
             StorePolicy policy,
-            Engine opened,
+            OpenedStorage storage,
             MemberThreads threads,
             SecureRandom random,
             RunningParts parts,
-            Runnable removal)
+            Runnable onRemoved)
             throws StartException {
         this.context = context;
         this.threads = threads;
@@ -57,19 +57,20 @@ public final class MemberAssembly {
                 MemberCore.wire(
                         context,
                         policy,
-                        opened,
+                        storage,
                         Runtime.getRuntime().maxMemory(),
                         random,
                         passwords,
                         threads.transfers(),
-                        removal);
-        // Only raft may refer to the entries that were read at the start. It drops those that it no
-        // longer needs, but the other parts would keep all of them in memory.
-        engine = opened.withoutEntries();
-        files = OpenedMember.of(context, engine, core, parts);
+                        onRemoved);
+        // From here on, only raft may hold the log entries that were read at the start, because it
+        // drops them when it no longer needs them. The other parts would keep them in memory for
+        // good.
+        engine = storage.withoutEntries();
+        openedMember = OpenedMember.of(context, engine, core, parts);
     }
 
-    public Engine engine() {
+    public OpenedStorage engine() {
         return engine;
     }
 
@@ -78,24 +79,24 @@ public final class MemberAssembly {
     }
 
     /** The member's open files and the loops on them, as extensions see them. */
-    public OpenedMember files() {
-        return files;
+    public OpenedMember openedMember() {
+        return openedMember;
     }
 
     /**
      * Starts the loops, and creates the services. The caller then starts the {@link
      * ConnectedMember#timers}, and calls {@link Consensus#begin}.
      *
-     * @param forClients limits what clients can do to the membership
+     * @param restrictForClients limits what clients can do to the membership
      * @param startAgain restarts the member. It runs if the database is so damaged that only a new
      *     start can install a leader's snapshot
      */
-    public ConnectedMember connect(
+    public ConnectedMember startLoops(
             ConnectedMember.Peers peers,
-            UnaryOperator<ClusterCalls> forClients,
+            UnaryOperator<ClusterCalls> restrictForClients,
             Runnable startAgain)
             throws StartException {
-        tellMetrics();
+        registerMetrics();
         LocalMember member = core.consensus().member();
         String clusterVersion = member.clusterVersion();
         context.log()
@@ -109,20 +110,20 @@ public final class MemberAssembly {
                         MemberIds.text(member.clusterId()),
                         "cluster-version",
                         clusterVersion == null ? "to_be_decided" : clusterVersion);
-        return new ConnectedMember(this, peers, forClients, startAgain);
+        return new ConnectedMember(this, peers, restrictForClients, startAgain);
     }
 
     /** Registers the metrics that are read from the member's parts. */
-    private void tellMetrics() {
+    private void registerMetrics() {
         Consensus consensus = core.consensus();
-        MemberMetrics sources = new MemberMetrics(context.metrics());
-        sources.log(engine.found().log(), consensus::logMemoryBytes);
-        sources.database(engine.backend(), engine.store(), core.quota());
-        sources.disks(context.dir().snap(), context.dir().wal());
-        sources.consensus(consensus);
+        MemberMetrics metrics = new MemberMetrics(context.metrics());
+        metrics.registerLog(engine.openedLog().log(), consensus::logMemoryBytes);
+        metrics.registerDatabase(engine.backend(), engine.store(), core.quota());
+        metrics.registerDisks(context.dir().snap(), context.dir().wal());
+        metrics.registerConsensus(consensus);
         LocalMember local = consensus.member();
-        sources.member(local, () -> local.leaderId() == local.memberId());
-        sources.replica(() -> context.config().steward().isReplica() && local.isLearner());
+        metrics.registerMember(local, () -> local.leaderId() == local.memberId());
+        metrics.registerReplica(() -> context.config().steward().isReplica() && local.isLearner());
     }
 
     /**
@@ -131,7 +132,7 @@ public final class MemberAssembly {
      */
     public DiskWatchdog watchdog() {
         long limitNanos = context.config().raft().requestTimeoutNanos();
-        EntryLog entryLog = engine.found().log();
+        EntryLog entryLog = engine.openedLog().log();
         // The check returns null while all is well, and otherwise describes the stall.
         return () -> {
             long runningNanos =

@@ -2,7 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.boot.extension.StartingMember;
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.CompatVersion;
@@ -22,7 +22,7 @@ import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
-import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.SnapshotTransferSettings;
 import dev.plinth.server.replication.peer.endpoints.HashEndpoint;
 import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
 import dev.plinth.server.replication.peer.endpoints.MemberEndpoints;
@@ -65,16 +65,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class PeerPort {
     private final ServerConfig config;
-    private final SocketLoops sockets;
+    private final SocketLoops loops;
     private final List<BoundPorts.Port> ports;
-    private final SocketTable table;
+    private final SocketTable socketTable;
     private final PeerSecurity security;
     private final NetworkMetrics metrics;
     private final Clock clock;
     private final Log log;
 
     /** The local address of outgoing connections; null if the system chooses it. */
-    private final @Nullable InetAddress source;
+    private final @Nullable InetAddress localAddress;
 
     private final PeerTimeouts timeouts;
 
@@ -85,36 +85,38 @@ final class PeerPort {
     private final Connector connector;
 
     /** Decides about gRPC clients on the peer port; see {@link #serveClientsWith}. */
-    private volatile Supplier<ListeningSocket.@Nullable Setup> clients = () -> null;
+    private volatile Supplier<ListeningSocket.@Nullable ConnectionInitializer> clientSetup =
+            () -> null;
 
     /** The endpoints that extensions have added. */
-    private final Map<PeerRoute, PeerRouter.Endpoint> added = new EnumMap<>(PeerRoute.class);
+    private final Map<PeerRoute, PeerRouter.Endpoint> addedEndpoints =
+            new EnumMap<>(PeerRoute.class);
 
     PeerPort(
             ServerConfig config,
-            SocketLoops sockets,
+            SocketLoops loops,
             BoundPorts ports,
             PeerSecurity security,
             Metrics metrics,
             Clock clock,
             Log log) {
         this.config = config;
-        this.sockets = sockets;
+        this.loops = loops;
         this.ports = ports.peer();
-        this.table = ports.table();
+        this.socketTable = ports.table();
         this.security = security;
         this.metrics = new NetworkMetrics(metrics);
         this.clock = clock;
         this.log = log;
-        this.source =
+        this.localAddress =
                 config.gates().isOn(Gate.SET_MEMBER_LOCAL_ADDR)
                         ? ownAddress(config.cluster().advertisePeer(), log)
                         : null;
         this.timeouts =
                 new PeerTimeouts(
-                        timeoutNanos("raft-read-timeout", config.peers().readTimeoutNanos()),
-                        timeoutNanos("raft-write-timeout", config.peers().writeTimeoutNanos()));
-        this.connector = connector();
+                        logIfTooShort("raft-read-timeout", config.peers().readTimeoutNanos()),
+                        logIfTooShort("raft-write-timeout", config.peers().writeTimeoutNanos()));
+        this.connector = newConnector();
     }
 
     PeerSecurity security() {
@@ -148,7 +150,7 @@ final class PeerPort {
      * Returns the timeout unchanged, and logs a line if it is too short. {@link PeerTimeouts}
      * raises it to the minimum.
      */
-    private long timeoutNanos(String flag, long nanos) {
+    private long logIfTooShort(String flag, long nanos) {
         if (nanos < PeerTimeouts.NANOS_MIN) {
             log.info(
                     flag
@@ -160,20 +162,20 @@ final class PeerPort {
 
     /** Creates the part that opens connections to other members. */
     PeerDialer dialer() {
-        return new PeerDialer(sockets.peerLoop(), connector, security.dialing(), timeouts);
+        return new PeerDialer(loops.peerLoop(), connector, security.dialing(), timeouts);
     }
 
-    private Connector connector() {
+    private Connector newConnector() {
         // Like in etcd: an election timeout and one second.
         long connectMillis = config.raft().electionMillis() + 1000;
         Sockets types =
                 new Sockets(
-                        sockets.socketChannel(),
-                        sockets.socketChannel() == EpollSocketChannel.class
+                        loops.socketChannel(),
+                        loops.socketChannel() == EpollSocketChannel.class
                                 ? EpollDomainSocketChannel.class
                                 : NioDomainSocketChannel.class,
                         (int) Math.min(Integer.MAX_VALUE, connectMillis),
-                        source);
+                        localAddress);
         // If the proxy in the environment fails, the connector tries the peer directly. etcd would
         // give up, but proxy variables that are meant for the backup must not split a cluster.
         return new Connector(
@@ -187,8 +189,8 @@ final class PeerPort {
      *
      * @param version the version of etcd that the member acts as at its start. Every version reads
      *     every encoding, so the transport need not follow an upgrade
-     * @param commits how long commits take. Unless the rate is fixed, a snapshot may exceed its
-     *     rate limit while it does not delay them
+     * @param commits how long commits take. Unless the rate is fixed, the transfer of a snapshot
+     *     may exceed its rate limit as long as it does not delay commits
      * @param transfers runs the transfers of snapshots, in both directions
      */
     NettyPeerTransport transport(
@@ -198,7 +200,7 @@ final class PeerPort {
             SnapshotSource snapshots,
             CommitTimes commits,
             Executor transfers) {
-        WireForm form = WalFiles.form(version);
+        WireForm form = WalFiles.wireForm(version);
         PeerIdentity self =
                 new PeerIdentity(
                         membership.localId(),
@@ -210,7 +212,7 @@ final class PeerPort {
                 self,
                 dialer(),
                 receiver,
-                new SnapshotTransfers(
+                new SnapshotTransferSettings(
                         snapshots,
                         config.peers().snapshotBytesPerSecond(),
                         config.peers().isSnapshotRateFixed() ? null : commits,
@@ -233,22 +235,22 @@ final class PeerPort {
      * Sets what serves the gRPC clients that connect to the peer port without TLS. The supplier is
      * asked for each connection, and refuses it by returning null.
      */
-    void serveClientsWith(Supplier<ListeningSocket.@Nullable Setup> decision) {
-        clients = decision;
+    void serveClientsWith(Supplier<ListeningSocket.@Nullable ConnectionInitializer> setup) {
+        clientSetup = setup;
     }
 
-    /** Adds the endpoint of a part that a flag turns on. Call this before {@link #serve}. */
+    /** Adds an extension's endpoint. Call this before {@link #serve}. */
     void add(PeerRoute route, PeerRouter.Endpoint endpoint) {
-        added.put(route, endpoint);
+        addedEndpoints.put(route, endpoint);
     }
 
     /**
-     * Closes the connections of other members at once, until {@link #serve}. Call this before the
-     * start waits for their responses. Otherwise, members that start together would wait for each
-     * other.
+     * Closes each incoming connection at once, until {@link #serve} is called. Call this before the
+     * starting member sends requests to the others. Otherwise, members that start together would
+     * wait for each other.
      */
-    void turnAway() {
-        ports.forEach(BoundPorts.Port::turnAway);
+    void rejectConnections() {
+        ports.forEach(BoundPorts.Port::rejectConnections);
     }
 
     /**
@@ -273,17 +275,17 @@ final class PeerPort {
                         new LeaseEndpoint(local, leases),
                         promotions,
                         hashes);
-        added.forEach(router::add);
+        addedEndpoints.forEach(router::add);
         for (BoundPorts.Port port : ports) {
             String address = port.url().address();
-            PeerListener listener = accept(port.url(), port.socket(), router);
+            PeerListener listener = startListener(port.url(), port.getOrBindSocket(), router);
             parts.onClose(
                     "peer listener",
                     () -> {
                         log.info("stopping serving peer traffic", "address", address);
-                        if (table.isHandedOver()) {
-                            // A new process takes over. The event loops stay until it has started,
-                            // so they would keep the connections open.
+                        if (socketTable.isHandingOver()) {
+                            // A new process takes over. This process's event loops keep running
+                            // until it has started, so the connections must be closed explicitly.
                             listener.closeWithConnections();
                         } else {
                             listener.close();
@@ -294,20 +296,21 @@ final class PeerPort {
         }
     }
 
-    private PeerListener accept(ListenUrl url, ListeningSocket socket, PeerRequests requests) {
+    private PeerListener startListener(
+            ListenUrl url, ListeningSocket socket, PeerRequests requests) {
         return PeerListener.start(
                 socket,
                 timeouts.readNanos(),
                 url.isSecure() ? security.listening() : null,
                 requests,
-                () -> clients.get());
+                () -> clientSetup.get());
     }
 
     private ListeningSocket bind(ListenUrl url) throws StartException {
         try {
-            return table.listen(url, SocketTable.Use.PEERS, sockets);
+            return socketTable.listen(url, SocketTable.Use.PEERS, loops);
         } catch (IOException e) {
-            throw new StartException(PortCheck.failure(url, e), e);
+            throw new StartException(ListenAddresses.bindErrorMessage(url, e), e);
         }
     }
 
@@ -315,7 +318,7 @@ final class PeerPort {
      * Lets an extension's endpoint serve these URLs while there is no member yet, until the result
      * is closed.
      */
-    StartingMember.Listening listenMeanwhile(List<ListenUrl> urls, PeerRouter.Endpoint endpoint)
+    StartingMember.Listening listenBeforeStart(List<ListenUrl> urls, PeerRouter.Endpoint endpoint)
             throws StartException {
         PeerRequests requests =
                 new PeerRequests() {
@@ -329,19 +332,25 @@ final class PeerPort {
                         return log;
                     }
                 };
-        List<Runnable> endings = new ArrayList<>();
-        StartingMember.Listening all = () -> endings.forEach(Runnable::run);
+        List<Runnable> closers = new ArrayList<>();
+        StartingMember.Listening all = () -> closers.forEach(Runnable::run);
         try {
             for (ListenUrl url : urls) {
-                BoundPorts.Port own =
+                BoundPorts.Port boundPort =
                         ports.stream()
                                 .filter(port -> port.url().equals(url))
                                 .findFirst()
                                 .orElse(null);
                 PeerListener listener =
-                        accept(url, own == null ? bind(url) : own.socket(), requests);
-                // The member needs its own ports later, so giveWay keeps their sockets bound.
-                endings.add(own == null ? listener::closeWithConnections : listener::giveWay);
+                        startListener(
+                                url,
+                                boundPort == null ? bind(url) : boundPort.getOrBindSocket(),
+                                requests);
+                // The member needs its own ports later, so their sockets stay bound.
+                closers.add(
+                        boundPort == null
+                                ? listener::closeWithConnections
+                                : listener::pauseAndDisconnect);
             }
         } catch (StartException e) {
             all.close();

@@ -2,8 +2,8 @@ package dev.plinth.server.boot;
 
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.agent.Timers;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.config.FeatureGates.Gate;
 import dev.plinth.server.config.ListenUrl;
@@ -37,7 +37,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tasks that a member runs periodically, on one thread: it publishes its name and client URLs,
  * tracks the cluster version, expires leases and tokens, compacts history and purges old files.
- * Most tasks are objects whose method {@code turn} does one round.
  */
 final class PeriodicTasks {
     private static final long SECOND = 1_000_000_000L;
@@ -49,15 +48,15 @@ final class PeriodicTasks {
     private final Clock clock;
     private final Disk disk;
     private final DataDir dir;
-    private final Engine engine;
-    private final ReceivedSnapshots received;
+    private final OpenedStorage storage;
+    private final ReceivedSnapshots receivedSnapshots;
     private final ServiceContext services;
     private final RemoteCluster remote;
 
     PeriodicTasks(
             MemberContext context,
-            Engine engine,
-            ReceivedSnapshots received,
+            OpenedStorage storage,
+            ReceivedSnapshots receivedSnapshots,
             ServiceContext services,
             RemoteCluster remote) {
         this.config = context.config();
@@ -66,14 +65,14 @@ final class PeriodicTasks {
         this.clock = context.clock();
         this.disk = context.disk();
         this.dir = context.dir();
-        this.engine = engine;
-        this.received = received;
+        this.storage = storage;
+        this.receivedSnapshots = receivedSnapshots;
         this.services = services;
         this.remote = remote;
     }
 
     /**
-     * Adds the tasks that only the main store has, and the replicas of keyspaces do not.
+     * Adds the tasks that run only for the main store, and not for keyspaces.
      *
      * @param onReady runs once, when the cluster knows the member
      */
@@ -88,24 +87,24 @@ final class PeriodicTasks {
                         () -> {
                             // The member has applied its own entry, so it no longer replays old
                             // cluster versions.
-                            engine.version().caughtUp();
+                            storage.version().markCaughtUp();
                             services.threads().background().execute(onReady);
                         },
                         log);
         MemberVersionPoller poller =
                 new MemberVersionPoller(
-                        local, releases(), services.threads().background(), clock, log);
+                        local, versionFetcher(), services.threads().background(), clock, log);
         ClusterVersionMonitor versions = new ClusterVersionMonitor(local, poller, log);
         DowngradeMonitor downgrade =
                 new DowngradeMonitor(local, poller, services.cluster().downgrades());
-        timers.until(10 * MILLI, memberPublisher::turn);
+        timers.repeatUntil(10 * MILLI, memberPublisher::tryPublish);
         Runnable updateClusterVersion =
                 () -> {
-                    poller.turn();
-                    versions.turn();
+                    poller.pollIfDue();
+                    versions.proposeIfNeeded();
                 };
         // Clients have to wait for a new cluster's first version. Later ones are not urgent.
-        timers.until(
+        timers.repeatUntil(
                 50 * MILLI,
                 () -> {
                     updateClusterVersion.run();
@@ -114,21 +113,21 @@ final class PeriodicTasks {
         timers.every(500 * MILLI, updateClusterVersion);
         long downgradeCheckNanos = config.maintenance().downgradeCheckNanos();
         if (downgradeCheckNanos > 0) {
-            timers.every(downgradeCheckNanos, downgrade::turn);
+            timers.every(downgradeCheckNanos, downgrade::finishIfComplete);
         }
     }
 
     /**
-     * Creates the tasks that the main store and keyspaces have alike. One thread runs them.
+     * Creates the tasks that run for the main store and for each keyspace. One thread runs them.
      *
      * @param auth the member's users, roles and tokens
      */
-    Timers timers(Consensus consensus, AuthStore auth, CorruptionSchedule corruption) {
+    Timers createTimers(Consensus consensus, AuthStore auth, CorruptionCheckScheduler corruption) {
         LocalMember local = services.state().member();
         LeaseReaper leases =
                 new LeaseReaper(
                         local,
-                        engine.lessor(),
+                        storage.lessor(),
                         auth::root,
                         config.gates().isOn(Gate.PRIORITY_REQUEST),
                         clock,
@@ -143,31 +142,31 @@ final class PeriodicTasks {
                 auth::revision);
         Timers timers = new Timers(clock);
         consensus.onActivity(timers::noteActivity);
-        timers.every(500 * MILLI, leases::turn);
+        timers.every(500 * MILLI, leases::processDueLeases);
         // An idle keyspace runs its tasks rarely, but must wake up when a lease is due.
-        timers.quiesceAtMost(() -> engine.lessor().idleNanos(clock.monotonicNanos()));
+        timers.addSleepLimit(() -> storage.lessor().idleNanos(clock.monotonicNanos()));
         timers.every(500 * MILLI, services.memory().quotas()::refresh);
-        timers.every(SECOND, auth.tokens()::sweep);
+        timers.every(SECOND, auth.tokens()::removeExpired);
         AutoCompaction compaction = autoCompaction(local);
         if (compaction != null) {
-            timers.every(compaction.intervalNanos(), compaction::turn);
+            timers.every(compaction.intervalNanos(), compaction::compactIfDue);
         }
         long snapshotsMax = config.storage().snapshotsMax();
-        FilePurge snapshots = new FilePurge(disk, dir.snap(), "snap", snapshotsMax, log);
-        FilePurge databases = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
+        FilePurge snapshotPurge = new FilePurge(disk, dir.snap(), "snap", snapshotsMax, log);
+        FilePurge databasePurge = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
         corruption.addTo(timers, services.threads().computations());
         IdleShrinker shrinker =
-                engine.found().log() instanceof WalEntryLog files
-                        ? new IdleShrinker(files.wal(), consensus, engine.backend())
+                storage.openedLog().log() instanceof WalEntryLog files
+                        ? new IdleShrinker(files.wal(), consensus, storage.backend())
                         : null;
-        timers.every(30 * SECOND, () -> purge(snapshots, databases, shrinker));
+        timers.every(30 * SECOND, () -> purge(snapshotPurge, databasePurge, shrinker));
         timers.every(30 * SECOND, () -> services.memory().quotas().disk().measure());
         return timers;
     }
 
     private @Nullable AutoCompaction autoCompaction(LocalMember local) {
         MaintenanceConfig settings = config.maintenance();
-        KeyValueStore store = engine.store();
+        KeyValueStore store = storage.store();
         if (settings.keptNanos() > 0) {
             return AutoCompaction.periodic(
                     local, store::currentRevision, clock, log, settings.keptNanos());
@@ -180,7 +179,7 @@ final class PeriodicTasks {
     }
 
     /** Returns a function that asks another member for its server version. */
-    private MemberVersionPoller.Ask releases() {
+    private MemberVersionPoller.VersionClient versionFetcher() {
         long timeoutNanos = config.raft().requestTimeoutNanos();
         return other -> {
             var versions = remote.versions(other.peerUrls(), timeoutNanos);
@@ -192,18 +191,19 @@ final class PeriodicTasks {
      * Deletes old snapshots and log segments. The shrinker frees what an idle store no longer
      * needs.
      */
-    private void purge(FilePurge snapshots, FilePurge databases, @Nullable IdleShrinker shrinker) {
+    private void purge(
+            FilePurge snapshotPurge, FilePurge databasePurge, @Nullable IdleShrinker shrinker) {
         try {
             if (shrinker != null) {
-                shrinker.turn();
+                shrinker.shrinkUnlessBusy();
             }
-            snapshots.run();
-            databases.run();
-            // Delete databases from leaders that are older than this member's state.
-            received.removeBelow(engine.backend().get().consistentIndex());
+            snapshotPurge.run();
+            databasePurge.run();
+            // Delete each database that a leader has sent, if it is older than this member's state.
+            receivedSnapshots.removeBelow(storage.backend().get().consistentIndex());
             // 0 means no limit, as for the snapshots.
             int walsMax = (int) Math.min(config.storage().walsMax(), Integer.MAX_VALUE);
-            if (engine.found().log() instanceof WalEntryLog walLog && walsMax > 0) {
+            if (storage.openedLog().log() instanceof WalEntryLog walLog && walsMax > 0) {
                 for (var path : walLog.wal().purge(walsMax)) {
                     log.info("purged", "path", path.toString());
                 }

@@ -5,17 +5,17 @@ import com.sun.management.OperatingSystemMXBean;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.DedicatedThreads;
 import dev.plinth.server.agent.Timers;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
-import dev.plinth.server.boot.formation.FirstElection;
+import dev.plinth.server.boot.formation.InitialTickAdvance;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.LifecycleLog;
 import dev.plinth.server.boot.process.OldGenerationMonitor;
@@ -44,7 +44,7 @@ import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.endpoints.PromotionEndpoint;
 import dev.plinth.server.replication.peer.http.PeerHttp;
-import dev.plinth.server.replication.reconfiguration.LeadershipOnStop;
+import dev.plinth.server.replication.reconfiguration.LeadershipTransferOnStop;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.PasswordFile;
@@ -76,13 +76,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class ProcessAssembly {
     /** How often to look for requests that have waited too long. */
-    private static final long EXPIRY_SECONDS = 1;
+    private static final long EXPIRY_CHECK_SECONDS = 1;
 
     /**
      * A socket that was inherited from an old process is closed if no listener uses it this long
      * after the start.
      */
-    private static final long UNCLAIMED_SECONDS = 30;
+    private static final long UNCLAIMED_SOCKET_TIMEOUT_SECONDS = 30;
 
     private final MemberContext context;
     private final ServerConfig config;
@@ -121,39 +121,39 @@ final class ProcessAssembly {
     }
 
     /** Starts everything. Clients are served once the cluster knows this member. */
-    OpenedMember start(Engine opened) throws StartException {
+    OpenedMember start(OpenedStorage storage) throws StartException {
         ThreadPools pools = new ThreadPools(parts, cores());
         MemberThreads threads =
                 new MemberThreads(
-                        pools.passwords(),
-                        pools.transfers(),
-                        pools::calls,
+                        pools.newPasswordPool(),
+                        pools.newTransferPool(),
+                        pools::newCallThreads,
                         new DedicatedThreads(lifecycle::agentFailed, cores()),
                         sockets.group());
         MemberAssembly assembly =
                 new MemberAssembly(
                         context,
                         StorePolicy.MAIN,
-                        opened,
+                        storage,
                         threads,
                         random,
                         parts,
-                        this::removedFromCluster);
-        Engine engine = assembly.engine();
+                        this::onRemovedFromCluster);
+        OpenedStorage engine = assembly.engine();
         MemberCore core = assembly.core();
         Consensus consensus = core.consensus();
-        extensions.opened(assembly.files());
-        lifecycle.beforeHalt(extensions::halting);
+        extensions.opened(assembly.openedMember());
+        lifecycle.setBeforeHalt(extensions::halting);
         NettyPeerTransport transport =
                 peerPort.transport(
                         engine.membership(),
                         engine.version().current(),
                         consensus.receiver(),
-                        core.states(),
+                        core.snapshotSource(),
                         consensus.raftLoop().commitTimes(),
                         threads.transfers());
         // Let the other members know whether this process has finished its warm-up.
-        transport.announce(lifecycle.warmUpState());
+        transport.announceWarmUp(lifecycle.warmUpState());
         FixedMetrics.register(metrics, config);
         ProcessMetrics.register(metrics);
         metrics.counter(
@@ -161,16 +161,16 @@ final class ProcessAssembly {
                 "Lines that the log has dropped, because an output was blocked, slow or full.",
                 log::droppedLines);
         if (config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK)) {
-            // The check in connect() waits for the other members. Close their connections
-            // meanwhile, or members that start together would wait for each other.
-            peerPort.turnAway();
+            // The initial corruption check below waits for the other members. Reject their
+            // connections meanwhile, or members that start together would wait for each other.
+            peerPort.rejectConnections();
         }
         ConnectedMember member =
-                assembly.connect(
+                assembly.startLoops(
                         new ConnectedMember.Peers(
-                                transport, peerPort.dialer(), extensions::fitToLead),
-                        /* forClients= */ UnaryOperator.identity(),
-                        () -> lifecycle.startAgain(/* isRepair= */ true));
+                                transport, peerPort.dialer(), extensions::membersFitToLead),
+                        /* restrictForClients= */ UnaryOperator.identity(),
+                        () -> lifecycle.requestRestart(/* isRepair= */ true));
         parts.onClose("peers", transport);
         ClientPort clients =
                 ClientPort.open(
@@ -182,15 +182,16 @@ final class ProcessAssembly {
                         log);
         CertificateMetrics.register(
                 metrics,
-                Stream.concat(clients.security().sides(), peerPort.security().sides()).toList(),
+                Stream.concat(clients.security().tlsContexts(), peerPort.security().tlsContexts())
+                        .toList(),
                 () -> Instant.ofEpochMilli(clock.wallMillis()));
         // Put the main store's calls under the fair scheduler, which keyspaces use too.
-        member.share(fairness(member.services()), Fairness.MAIN, parts);
+        member.joinFairScheduler(fairness(member.services()), Fairness.MAIN, parts);
         ServiceContext services = member.services();
 
         RunningMember running =
-                new Running(
-                        assembly.files(),
+                new RunningMemberView(
+                        assembly.openedMember(),
                         services,
                         transport,
                         peerPort,
@@ -201,25 +202,27 @@ final class ProcessAssembly {
                         extensions);
         extensions.attach(running, clients);
         // etcd 3.5 also serves gRPC clients on its peer port.
-        peerPort.serveClientsWith(
-                () -> consensus.member().runsAs(CompatVersion.V3_5) ? clients.forPeerPort() : null);
+        peerPort.serveClientsWith(() ->
+                consensus.member().runsAs(CompatVersion.V3_5) ? clients.setupForPeerPort() : null);
         AuthStore auth = core.auth();
         peerPort.serve(
                 parts,
                 consensus.member(),
                 transport,
-                core.received(),
+                core.receivedSnapshots(),
                 member.localLeases(),
                 new PromotionEndpoint(
                         consensus.member(),
-                        member.members(),
+                        member.membershipCalls(),
                         // While authentication is off, checkAdmin accepts everyone.
                         token ->
                                 auth.checkAdmin(
-                                        auth.isEnabled() ? auth.caller(token) : Caller.NOBODY)),
+                                        auth.isEnabled()
+                                                ? auth.callerOfToken(token)
+                                                : Caller.NOBODY)),
                 member.hashEndpoint());
         DiskWatchdog watchdog = assembly.watchdog();
-        RootUserBootstrap root =
+        RootUserBootstrap rootBootstrap =
                 new RootUserBootstrap(
                         consensus.member(), auth, services.passwords(), rootPassword(), log);
         Timers timers = member.timers();
@@ -227,19 +230,21 @@ final class ProcessAssembly {
         // The callback runs once the cluster knows this member.
         member.addMainTasks(() -> {
             extensions.announced();
-            warmUp.then(() -> serveClients(root, clients, services, watchdog));
+            warmUp.runAfterWait(() -> serveClients(rootBootstrap, clients, services, watchdog));
         });
         // The operations of keyspaces count too, because they use the same heap and compilers.
         LongSupplier operations =
-                () -> core.recorder().operations().count() + extensions.operations();
+                () -> core.recorder().operations().operationCount() + extensions.operationCount();
         OldGenerationMonitor.ofProcess(operations)
-                .ifPresent(watch -> timers.every(TimeUnit.SECONDS.toNanos(1), watch::turn));
+                .ifPresent(monitor ->
+                        timers.every(TimeUnit.SECONDS.toNanos(1), monitor::collectIfNeeded));
         if (lifecycle.ownsProcess()) {
             // Lower the priority of each JIT compiler once it has become idle.
-            ThreadScheduling.compilers(operations, log)
-                    .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
+            ThreadScheduling.compilerIdleDetectors(operations, log)
+                    .forEach(compiler ->
+                            timers.repeatUntil(TimeUnit.SECONDS.toNanos(1), compiler::lowerIfIdle));
         }
-        var _ = member.loops().startOne(timers);
+        var _ = member.loops().startAgent(timers);
 
         // Consensus stops after the client listeners, which first wait for the calls in progress.
         parts.onClose("proposals", consensus);
@@ -247,31 +252,31 @@ final class ProcessAssembly {
         extensions.start(running);
         parts.onClose("client listeners", clients);
         StatusEndpoints probes = new StatusEndpoints(services.state(), metrics, watchdog, log);
-        probes.failWhile(warmUp::holdsClients);
+        probes.setClientsAwaitWarmUp(warmUp::delaysClients);
         clients.serveMetrics(probes);
-        new LifecycleLog(config, log).serving(engine.membership().localId());
+        new LifecycleLog(config, log).logServing(engine.membership().localId());
         parts.onClose(
                 "leadership",
-                new LeadershipOnStop(
+                new LeadershipTransferOnStop(
                         member.successorFinder(), config.raft().requestTimeoutNanos(), clock, log));
         // The log of a joining member does not mention the others yet.
-        transport.join(engine.existing());
+        transport.join(engine.existingMembers());
         consensus.begin();
         lifecycle.running().complete(consensus.startedAlone());
         var _ =
                 services.threads()
                         .timer()
                         .scheduleWithFixedDelay(
-                                () -> consensus.expire(clock.monotonicNanos()),
-                                EXPIRY_SECONDS,
-                                EXPIRY_SECONDS,
+                                () -> consensus.expireRequests(clock.monotonicNanos()),
+                                EXPIRY_CHECK_SECONDS,
+                                EXPIRY_CHECK_SECONDS,
                                 TimeUnit.SECONDS);
         shortenFirstElection(engine, consensus, transport, services.threads().timer());
         parts.onClose(
                 "extensions",
                 () ->
                         extensions.stopping(
-                                /* isSignalled= */ !lifecycle.isToStartAgain()
+                                /* isSignalled= */ !lifecycle.isRestartRequested()
                                         && !lifecycle.stopped().isDone()));
         // Keyspaces claim their inherited sockets in the background, so wait before closing the
         // rest. A socket stays unclaimed if its keyspace was deleted meanwhile.
@@ -279,12 +284,14 @@ final class ProcessAssembly {
                 services.threads()
                         .timer()
                         .schedule(
-                                ports.table()::closeUnclaimed, UNCLAIMED_SECONDS, TimeUnit.SECONDS);
-        return assembly.files();
+                                ports.table()::closeUnclaimed,
+                                UNCLAIMED_SOCKET_TIMEOUT_SECONDS,
+                                TimeUnit.SECONDS);
+        return assembly.openedMember();
     }
 
     private WarmUpWait warmUpWait(ServiceContext main) {
-        Executor afterPause =
+        Executor delayedExecutor =
                 task -> {
                     Runnable inBackground = () -> main.threads().background().execute(task);
                     var _ =
@@ -296,7 +303,7 @@ final class ProcessAssembly {
                                             TimeUnit.MILLISECONDS);
                 };
         return new WarmUpWait(
-                main.state().member(), config.warmUpWaitNanos(), afterPause, clock, log);
+                main.state().member(), config.warmUpWaitNanos(), delayedExecutor, clock, log);
     }
 
     private Fairness fairness(ServiceContext main) {
@@ -332,13 +339,13 @@ final class ProcessAssembly {
     }
 
     private void shortenFirstElection(
-            Engine engine,
+            OpenedStorage engine,
             Consensus consensus,
             NettyPeerTransport transport,
             ScheduledExecutorService timer) {
         int ticks = config.raft().electionTicks();
         if (consensus.startedAlone()) {
-            // It elects itself without waiting.
+            // A single member elects itself without waiting.
             log.info(
                     "started as single-node; fast-forwarding election ticks",
                     "local-member-id",
@@ -354,7 +361,7 @@ final class ProcessAssembly {
             return;
         }
         log.info("starting initial election tick advance", "election-ticks", ticks);
-        new FirstElection(
+        new InitialTickAdvance(
                         ticks,
                         () ->
                                 (int)
@@ -369,9 +376,9 @@ final class ProcessAssembly {
                 .start(timer);
     }
 
-    private void removedFromCluster() {
-        if (extensions.removed()) {
-            lifecycle.startAgain(/* isRepair= */ false);
+    private void onRemovedFromCluster() {
+        if (extensions.onRemoved()) {
+            lifecycle.requestRestart(/* isRepair= */ false);
             return;
         }
         log.warn(
@@ -384,15 +391,15 @@ final class ProcessAssembly {
 
     /** Begins to serve clients, or stops the member if that fails. */
     private void serveClients(
-            RootUserBootstrap root,
+            RootUserBootstrap rootBootstrap,
             ClientPort clients,
             ServiceContext services,
             DiskWatchdog watchdog) {
         try {
             // With --root-password-file, this switches authentication on first.
-            root.require();
+            rootBootstrap.ensureAuthEnabled();
             clients.serve(services, watchdog, lifecycle::beforeServing);
-            lifecycle.served(sockets);
+            lifecycle.markServing(sockets);
         } catch (StartException | RuntimeException | Error e) {
             log.error("clients cannot be served", e);
             log.fatal("listener failed", "error", String.valueOf(e.getMessage()));
@@ -405,13 +412,13 @@ final class ProcessAssembly {
     }
 
     /** What the extensions see of the running member. */
-    private record Running(
+    private record RunningMemberView(
             OpenedMember opened,
             ServiceContext services,
             PeerTransport transport,
             PeerPort peerPort,
             ClientPort clients,
-            Iterable<EventExecutor> sockets,
+            Iterable<EventExecutor> eventLoops,
             Loops loops,
             Lifecycle lifecycle,
             Extensions extensions)
@@ -446,13 +453,13 @@ final class ProcessAssembly {
         }
 
         @Override
-        public Runnable run(Agent agent) {
-            return loops.startOne(agent);
+        public Runnable startAgent(Agent agent) {
+            return loops.startAgent(agent);
         }
 
         @Override
         public void startAgain(boolean isRepair) {
-            lifecycle.startAgain(isRepair);
+            lifecycle.requestRestart(isRepair);
         }
 
         @Override

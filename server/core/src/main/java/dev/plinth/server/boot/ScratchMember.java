@@ -1,9 +1,9 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.boot.engine.Engine;
-import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
+import dev.plinth.server.boot.engine.StorageOpener;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.warmup.ScratchHost;
@@ -17,12 +17,12 @@ import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.observability.LogMetrics;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.observability.WalMetrics;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
-import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.SnapshotTransferSettings;
 import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
 import dev.plinth.server.replication.peer.endpoints.MemberEndpoints;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
@@ -46,10 +46,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 
 /**
- * Assembles a scratch member: a temporary member with files in memory, to which the warm-up sends
- * its calls so that the JVM compiles their code. A request must meet the same classes as in {@link
- * ProcessAssembly}, because the JVM discards code that it has compiled for other classes. A scratch
- * member has no extensions, and changes nothing that belongs to the whole process.
+ * Assembles a scratch member: a temporary member with files in memory. The warm-up sends it calls,
+ * so that the JVM compiles the code that serves them. It must use the same implementation classes
+ * as a real member ({@link ProcessAssembly}), because the JVM deoptimizes a call site when it sees
+ * a new class. A scratch member has no extensions, and changes nothing that belongs to the whole
+ * process.
  */
 final class ScratchMember {
     private final ServerConfig config;
@@ -62,13 +63,14 @@ final class ScratchMember {
         this.host = host;
     }
 
-    static ScratchHost.Started start(ServerConfig config, ScratchHost host) throws StartException {
+    static ScratchHost.StartedMember start(ServerConfig config, ScratchHost host)
+            throws StartException {
         return new ScratchMember(config, host).start();
     }
 
-    private ScratchHost.Started start() throws StartException {
-        MemberAssembly wired = open();
-        Consensus consensus = wired.core().consensus();
+    private ScratchHost.StartedMember start() throws StartException {
+        MemberAssembly assembly = open();
+        Consensus consensus = assembly.core().consensus();
         PeerSecurity security =
                 PeerSecurity.open(
                         config, InstantSource.system(), random, Runnable::run, host.log());
@@ -79,30 +81,30 @@ final class ScratchMember {
                         security.dialing(),
                         PeerTimeouts.DEFAULT,
                         /* pathPrefix= */ "",
-                        /* shared= */ null);
-        NettyPeerTransport transport = transport(wired, dialer);
+                        /* sharedPool= */ null);
+        NettyPeerTransport transport = transport(assembly, dialer);
         ConnectedMember member =
-                wired.connect(
+                assembly.startLoops(
                         new ConnectedMember.Peers(
                                 transport,
                                 dialer,
                                 /* fitToLead= */ () -> CompletableFuture.completedStage(Set.of())),
-                        /* forClients= */ UnaryOperator.identity(),
+                        /* restrictForClients= */ UnaryOperator.identity(),
                         /* startAgain= */ () -> {});
         host.parts().onClose("peers", transport);
-        member.share(fairness(member.services()), Fairness.MAIN, host.parts());
-        servePeers(wired.core(), member, transport, security);
-        AtomicBoolean isAnnounced = new AtomicBoolean();
-        member.addMainTasks(() -> isAnnounced.set(true));
-        var _ = member.loops().startOne(member.timers());
+        member.joinFairScheduler(fairness(member.services()), Fairness.MAIN, host.parts());
+        servePeers(assembly.core(), member, transport, security);
+        AtomicBoolean isReady = new AtomicBoolean();
+        member.addMainTasks(() -> isReady.set(true));
+        var _ = member.loops().startAgent(member.timers());
         host.parts().onClose("proposals", consensus);
-        serveClients(wired, member.services());
+        serveClients(assembly, member.services());
         consensus.begin();
         // Raft's random election timeout is below twice the configured one, so skipping this many
         // ticks starts an election.
         int ticks = 2 * config.raft().electionTicks();
-        return new ScratchHost.Started(
-                isAnnounced::get, () -> consensus.raftLoop().skipTicks(ticks));
+        return new ScratchHost.StartedMember(
+                isReady::get, () -> consensus.raftLoop().skipTicks(ticks));
     }
 
     private MemberAssembly open() throws StartException {
@@ -110,19 +112,19 @@ final class ScratchMember {
                 new DataDir(
                         host.disk(), config.identity().dataDir(), /* walDir= */ null, host.log());
         dir.prepare();
-        Engine engine =
-                new EngineOpener(
+        OpenedStorage engine =
+                new StorageOpener(
                                 config,
                                 host.options(),
                                 host.disk(),
                                 host.clock(),
-                                new LogMetrics(metrics),
+                                new WalMetrics(metrics),
                                 host.log())
-                        .open(dir, new NewCluster(config).founded(), host.parts());
+                        .open(dir, new NewCluster(config).planFromFlags(), host.parts());
         // The cluster version is set directly, because agreeing on it would take a few turns of a
         // timer.
         engine.membership()
-                .setClusterVersion(config.compat().minor().concat(".0"), /* persist= */ false);
+                .setClusterVersion(config.compat().majorMinor().concat(".0"), /* persist= */ false);
         MemberContext context =
                 new MemberContext(config, dir, host.disk(), host.clock(), metrics, host.log());
         return new MemberAssembly(
@@ -132,23 +134,25 @@ final class ScratchMember {
                 host.threads(),
                 random,
                 host.parts(),
-                /* removal= */ () -> {});
+                /* onRemoved= */ () -> {});
     }
 
-    private NettyPeerTransport transport(MemberAssembly wired, PeerDialer dialer) {
-        Engine engine = wired.engine();
+    private NettyPeerTransport transport(MemberAssembly assembly, PeerDialer dialer) {
+        OpenedStorage engine = assembly.engine();
         CompatVersion version = engine.version().current();
         return new NettyPeerTransport(
                 new PeerIdentity(
                         engine.membership().localId(),
                         engine.membership().clusterId(),
                         version.release(),
-                        WalFiles.form(version),
+                        WalFiles.wireForm(version),
                         () -> ListenUrl.texts(config.cluster().advertisePeer())),
                 dialer,
-                wired.core().consensus().receiver(),
-                new SnapshotTransfers(
-                        wired.core().states(), /* bytesPerSecond= */ 0, host.threads().transfers()),
+                assembly.core().consensus().receiver(),
+                new SnapshotTransferSettings(
+                        assembly.core().snapshotSource(),
+                        /* bytesPerSecond= */ 0,
+                        host.threads().transfers()),
                 new NetworkMetrics(metrics),
                 host.clock(),
                 host.log());
@@ -177,10 +181,11 @@ final class ScratchMember {
         PeerRouter router =
                 new PeerRouter(
                         transport,
-                        core.received(),
+                        core.receivedSnapshots(),
                         new MemberEndpoints(local, host.clock()),
                         new LeaseEndpoint(local, member.localLeases()),
-                        new PromotionEndpoint(local, member.members(), /* permission= */ _ -> {}),
+                        new PromotionEndpoint(
+                                local, member.membershipCalls(), /* permission= */ _ -> {}),
                         member.hashEndpoint());
         int port = config.listeners().peer().getFirst().port();
         PeerListener listener =
@@ -189,41 +194,42 @@ final class ScratchMember {
                         PeerTimeouts.DEFAULT.readNanos(),
                         security.listening(),
                         router,
-                        /* clients= */ () -> null);
+                        /* clientSetup= */ () -> null);
         host.parts().onClose("peer listener", listener);
     }
 
-    private void serveClients(MemberAssembly wired, ServiceContext context) throws StartException {
+    private void serveClients(MemberAssembly assembly, ServiceContext context)
+            throws StartException {
         StoreServices services =
                 new StoreServices(
                         new StoreServices.Store(
                                 context,
-                                wired.watchdog(),
+                                assembly.watchdog(),
                                 /* addedCalls= */ Map.of(),
                                 /* addedStreams= */ Map.of(),
-                                /* guard= */ UnaryOperator.identity()),
+                                /* methodDecorator= */ UnaryOperator.identity()),
                         config,
-                        /* spans= */ _ -> Meter.NONE,
-                        /* sites= */ List.of());
+                        /* tracingMeters= */ _ -> Meter.NONE,
+                        /* extraPages= */ List.of());
         var _ = services.startTimers();
         ListenUrl url = config.listeners().client().getFirst();
         ListenerSecurity security =
                 ListenerSecurity.open(
                         config, InstantSource.system(), random, Runnable::run, host.log());
-        ListenerOptions usual = ListenerOptions.DEFAULT;
+        ListenerOptions defaults = ListenerOptions.DEFAULT;
         ClientListener listener =
                 ClientListener.start(
                         host.network().listen(url.port(), host.sockets().group()),
                         new ListenerOptions(
-                                usual.concurrentStreamsMax(),
-                                usual.keepAliveMinTimeNanos(),
-                                usual.keepAliveIntervalNanos(),
-                                usual.keepAliveTimeoutNanos(),
+                                defaults.concurrentStreamsMax(),
+                                defaults.keepAliveMinTimeNanos(),
+                                defaults.keepAliveIntervalNanos(),
+                                defaults.keepAliveTimeoutNanos(),
                                 context.memory(),
-                                config.clients().usesCertificates(),
-                                /* connections= */ null),
+                                config.clients().hasClientCertAuth(),
+                                /* connectionLimit= */ null),
                         Router.to(services.destination()),
-                        security.of(url),
+                        security.forClientUrl(url),
                         /* servesHttp= */ true);
         host.parts().onClose("client listener", listener);
     }

@@ -46,8 +46,8 @@ import org.jspecify.annotations.Nullable;
  * files, and 128 plus the signal's number after a clean shutdown.
  */
 final class ServerProcess {
-    private static final int USAGE = 2;
-    private static final int FAILED = 1;
+    private static final int EXIT_USAGE = 2;
+    private static final int EXIT_FAILED = 1;
 
     /** How long this process may warm up before it takes over the member from a running process. */
     private static final Duration WARM_UP_LIMIT = Duration.ofMinutes(3);
@@ -63,7 +63,7 @@ final class ServerProcess {
     /** Runs a member until it ends, and returns the exit code. */
     static int runMember(List<String> arguments) {
         ServerProcess process = new ServerProcess(System.getenv());
-        int code = FAILED;
+        int code = EXIT_FAILED;
         try {
             code = process.run(arguments);
         } catch (RuntimeException | Error e) {
@@ -77,15 +77,17 @@ final class ServerProcess {
 
     private int run(List<String> arguments) {
         // Lower the priority of the JVM's optimizing compiler, without delaying the start.
-        WarmUp.threads().newThread(() -> ThreadScheduling.lowerCompiler(log)).start();
+        WarmUp.threadFactory()
+                .newThread(() -> ThreadScheduling.lowerOptimizingCompiler(log))
+                .start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;
         try {
             parsed = new FlagParser(table).parse(arguments);
         } catch (FlagException e) {
-            System.err.println(shown(e));
+            System.err.println(redactedMessage(e));
             System.err.print(FlagHelp.usage());
-            return USAGE;
+            return EXIT_USAGE;
         }
         if (parsed.isHelpAsked()) {
             System.err.print(FlagHelp.usage());
@@ -102,17 +104,18 @@ final class ServerProcess {
             if (!parsed.rest().isEmpty()) {
                 // The first argument that is not a flag, without any secret in it.
                 String stray =
-                        Secrets.inArguments(arguments).get(arguments.size() - parsed.rest().size());
+                        Secrets.hideInArguments(arguments)
+                                .get(arguments.size() - parsed.rest().size());
                 throw new ConfigException("\"" + stray + "\" is not a valid flag");
             }
             config = readConfig(values);
             extensions = Extensions.load(config, environment, new SystemClock(), log);
         } catch (ConfigException | IOException | RuntimeException e) {
             logRunning(arguments);
-            log.warn("failed to verify flags", "error", shown(e));
-            return FAILED;
+            log.warn("failed to verify flags", "error", redactedMessage(e));
+            return EXIT_FAILED;
         }
-        FlagWarnings.tell(config, log);
+        FlagWarnings.logAll(config, log);
         logRunning(arguments);
         WarmUp warmUp = WarmUp.of(config, ScratchMember::start, new SystemClock(), log);
         if (!values.asksToTakeOver()) {
@@ -128,8 +131,8 @@ final class ServerProcess {
                         DryRunStart.run(new SystemClock(), log);
                     });
         } catch (StartException e) {
-            log.fatal("take-over: refused", "error", shown(e));
-            return FAILED;
+            log.fatal("take-over: refused", "error", redactedMessage(e));
+            return EXIT_FAILED;
         }
         return serve(config, extensions, warmUp, inherited, takeOver);
     }
@@ -141,10 +144,10 @@ final class ServerProcess {
     private ServerConfig readConfig(FlagValues values) throws ConfigException, IOException {
         String file = values.configFile(environment);
         if (file.isEmpty()) {
-            List<Environment.Note> notes = Environment.apply(environment, values);
+            List<Environment.LogLine> notes = Environment.apply(environment, values);
             PathEncoding.check(values);
             ServerConfig config = finishConfigAndSetUpLog(values);
-            notes.forEach(this::tell);
+            notes.forEach(this::logNote);
             return config;
         }
         PathEncoding.check("config-file", file);
@@ -170,7 +173,7 @@ final class ServerProcess {
     private ServerConfig finishConfigAndSetUpLog(FlagValues values)
             throws ConfigException, IOException {
         String host = AdvertisedHost.apply(values, DefaultRoute::address);
-        ServerConfig config = ConfigRules.conclude(values);
+        ServerConfig config = ConfigRules.buildConfig(values);
         LogSetup.configure(sink, config.log());
         LogSetup.writeInBackground(sink);
         if (host != null) {
@@ -182,16 +185,17 @@ final class ServerProcess {
     /**
      * Starts the member, and again whenever it stops in order to restart. Returns the exit code.
      *
-     * @param first what the first start inherits from an old process, such as listening sockets
+     * @param firstInherited what the first start inherits from an old process, such as listening
+     *     sockets
      * @param takeOver null unless this process takes over from an old one
      */
     private int serve(
             ServerConfig config,
             Extensions extensions,
             WarmUp warmUp,
-            InheritedState first,
+            InheritedState firstInherited,
             @Nullable TakeOver takeOver) {
-        warmUp.memberStarts();
+        warmUp.startFirstCalls();
         if (config.identity().wasDataDirDefaulted()) {
             log.warn(
                     "'data-dir' was empty; using default",
@@ -199,7 +203,7 @@ final class ServerProcess {
                     config.identity().dataDir().toString());
         }
         try {
-            InheritedState inherited = first;
+            InheritedState inherited = firstInherited;
             while (true) {
                 Lifecycle lifecycle =
                         new Lifecycle(
@@ -207,12 +211,12 @@ final class ServerProcess {
                                 environment.getOrDefault("NOTIFY_SOCKET", ""),
                                 warmUp::beforeServing,
                                 warmUp.warmUpState());
-                lifecycle.starting();
+                lifecycle.installStartupSignalHook();
 
-                var _ = lifecycle.running().thenAccept(warmUp::memberRuns);
+                var _ = lifecycle.running().thenAccept(warmUp::startFullWarmUp);
                 // Build protobuf's descriptors in the background, before the first write needs
                 // them.
-                var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);
+                var _ = lifecycle.serving().thenRun(WarmUp::preloadProtobufDescriptors);
                 // Lets a later process take over from this one.
                 HandOver handOver =
                         new HandOver(inherited.sockets(), lifecycle, new SystemClock(), log);
@@ -232,26 +236,26 @@ final class ServerProcess {
                     takeOver.memberStarted(lifecycle.serving());
                 }
                 // Set the threads' time slices, so that requests interrupt background work.
-                WarmUp.threads().newThread(() -> ThreadScheduling.setSlices(log)).start();
+                WarmUp.threadFactory().newThread(() -> ThreadScheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
-                if (handOver.isComplete() || !lifecycle.isToStartAgain()) {
+                if (handOver.isComplete() || !lifecycle.isRestartRequested()) {
                     return code;
                 }
                 inherited = handOver.forNextStart();
                 log.warn(
-                        lifecycle.isForRepair()
+                        lifecycle.isRestartForRepair()
                                 ? "starting again, to repair damaged files"
                                 : "starting again");
             }
         } catch (StartException e) {
             // etcd logs these two messages for every failed start, even without discovery.
-            log.error("bootstrap failed", "error", shown(e));
-            log.fatal("discovery failed", "error", shown(e));
-            return FAILED;
+            log.error("bootstrap failed", "error", redactedMessage(e));
+            log.fatal("discovery failed", "error", redactedMessage(e));
+            return EXIT_FAILED;
         } catch (RuntimeException | Error e) {
             log.error("bootstrap failed", e);
-            log.fatal("discovery failed", "error", shown(e));
-            return FAILED;
+            log.fatal("discovery failed", "error", redactedMessage(e));
+            return EXIT_FAILED;
         }
     }
 
@@ -259,18 +263,18 @@ final class ServerProcess {
      * Returns the message without secrets. The message of a failed start often quotes the setting
      * that it refuses.
      */
-    private static String shown(Throwable failure) {
-        return Secrets.inText(String.valueOf(failure.getMessage()));
+    private static String redactedMessage(Throwable failure) {
+        return Secrets.hideInText(String.valueOf(failure.getMessage()));
     }
 
     private void logRunning(List<String> arguments) {
         List<String> words = new ArrayList<>();
         words.add("etcd");
-        words.addAll(Secrets.inArguments(arguments));
+        words.addAll(Secrets.hideInArguments(arguments));
         log.info("Running: ", "args", words);
     }
 
-    private void tell(Environment.Note note) {
+    private void logNote(Environment.LogLine note) {
         Object[] fields = note.fields().toArray();
         if (note.isWarning()) {
             log.warn(note.message(), fields);

@@ -13,22 +13,23 @@ import java.util.function.BiConsumer;
 /**
  * What {@link Bootstrap} needs to start a member, besides the flags.
  *
- * @param inheritance the sockets and other state that an earlier member has left to this one
+ * @param inherited the sockets and other state that this member gets from its predecessor, as in a
+ *     take-over
  * @param onStarted runs last in a start that succeeds
  * @param onFilesClosed runs when the member has stopped, before its last connections are closed
  */
 record StartContext(
         Disk disk,
         EngineOptions options,
-        InheritedState inheritance,
+        InheritedState inherited,
         BiConsumer<OpenedMember, SocketLoops> onStarted,
         Runnable onFilesClosed) {
 
-    static StartContext ofServer(InheritedState inheritance, HandOver handOver) {
+    static StartContext ofServer(InheritedState inherited, HandOver handOver) {
         return new StartContext(
                 new LinuxDisk(),
                 EngineOptions.SERVER,
-                inheritance,
+                inherited,
                 handOver::memberStarted,
                 handOver::filesClosed);
     }

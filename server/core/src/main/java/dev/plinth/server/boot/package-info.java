@@ -3,8 +3,8 @@
  * connects its parts, and opens its ports.
  *
  * <p>{@code Main} is the entry point, and {@code ProcessAssembly} connects the parts. Only this
- * folder asks the system for time, disk, randomness, environment variables and signals. It passes
- * them to the others.
+ * package asks the system for time, disk, randomness, environment variables and signals. It passes
+ * them to the other packages.
  */
 @NullMarked
 package dev.plinth.server.boot;

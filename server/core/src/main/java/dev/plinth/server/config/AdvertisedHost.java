@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * So this advertises the machine's own address with the port of the listener.
  */
 public final class AdvertisedHost {
-    private static final String ALL = "0.0.0.0";
+    private static final String ALL_ADDRESSES = "0.0.0.0";
 
     private AdvertisedHost() {}
 
@@ -22,12 +22,14 @@ public final class AdvertisedHost {
      */
     public static @Nullable String apply(
             FlagValues values, Supplier<@Nullable String> machineAddress) {
-        boolean lacksPeerUrl = isMissing(values, "listen-peer-urls", "initial-advertise-peer-urls");
-        // On the command line, etcd requires --advertise-client-urls next to --listen-client-urls.
-        // So it is only filled in for a config file.
+        boolean lacksPeerUrl =
+                needsAdvertisedUrl(values, "listen-peer-urls", "initial-advertise-peer-urls");
+        // On the command line, etcd requires --advertise-client-urls whenever --listen-client-urls
+        // is given. So the client URL is only filled in for a config file.
         boolean setsClient =
                 values.isFromFile()
-                        && isMissing(values, "listen-client-urls", "advertise-client-urls");
+                        && needsAdvertisedUrl(
+                                values, "listen-client-urls", "advertise-client-urls");
         String host = lacksPeerUrl || setsClient ? machineAddress.get() : null;
         if (host == null) {
             return null;
@@ -64,23 +66,24 @@ public final class AdvertisedHost {
     }
 
     /** Whether the member listens on all addresses, and the user did not say what to advertise. */
-    private static boolean isMissing(FlagValues values, String listening, String advertised) {
-        return !values.hasValue(advertised)
-                && values.isGiven(listening)
-                && values.urls(listening).getFirst().host().equals(ALL);
+    private static boolean needsAdvertisedUrl(
+            FlagValues values, String listenFlag, String advertiseFlag) {
+        return !values.hasValue(advertiseFlag)
+                && values.isGiven(listenFlag)
+                && values.urls(listenFlag).getFirst().host().equals(ALL_ADDRESSES);
     }
 
     private static void advertise(
-            FlagValues values, String listening, String advertised, String host) {
-        GoFlag flag = values.table().find(advertised);
+            FlagValues values, String listenFlag, String advertiseFlag, String host) {
+        GoFlag flag = values.table().find(advertiseFlag);
         if (flag != null) {
-            values.set(flag, url(values, listening, host));
+            values.set(flag, url(values, listenFlag, host));
         }
     }
 
-    private static String url(FlagValues values, String listening, String host) {
-        int port = values.urls(listening).getFirst().port();
-        // Like in etcd, the scheme is that of the default, even if the listener uses TLS.
+    private static String url(FlagValues values, String listenFlag, String host) {
+        int port = values.urls(listenFlag).getFirst().port();
+        // Like in etcd, the scheme is always http, even if the listener uses TLS.
         return "http://" + host + ":" + port;
     }
 }

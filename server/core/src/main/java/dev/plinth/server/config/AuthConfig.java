@@ -7,13 +7,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The settings for authentication: tokens, password hashes and the initial root password.
  *
- * @param tokens the type of tokens and its options, as in {@code --auth-token}
- * @param tokenNanos how long an unused simple token is valid
+ * @param tokenSpec the type of tokens and its options, as in {@code --auth-token}
+ * @param tokenTtlNanos how long an unused simple token is valid
  * @param rootPasswordFile the file with root's password, with which the member switches
  *     authentication on at its start; null for none
  */
 public record AuthConfig(
-        String tokens, long tokenNanos, long bcryptCost, @Nullable Path rootPasswordFile) {
+        String tokenSpec, long tokenTtlNanos, long bcryptCost, @Nullable Path rootPasswordFile) {
     private static final long DEFAULT_TOKEN_SECONDS = 300;
 
     static AuthConfig of(FlagValues flags) {

@@ -23,7 +23,7 @@ public record BackupConfig(
         long copyIntervalNanos,
         long retentionNanos,
         long retentionCount) {
-    private static final String FILE = "file://";
+    private static final String FILE_SCHEME = "file://";
     private static final long BUFFER_BYTES_MIN = 64 << 10;
     private static final long BUFFER_BYTES_MAX = 4L << 30;
     private static final long INTERVAL_NANOS_MIN = 1_000_000;
@@ -56,8 +56,8 @@ public record BackupConfig(
     }
 
     void check() throws ConfigException {
-        if (url.regionMatches(/* ignoreCase= */ true, 0, FILE, 0, FILE.length())) {
-            PathEncoding.checkEscapes("backup-url", url.substring(FILE.length()));
+        if (url.regionMatches(/* ignoreCase= */ true, 0, FILE_SCHEME, 0, FILE_SCHEME.length())) {
+            PathEncoding.checkEscapes("backup-url", url.substring(FILE_SCHEME.length()));
         }
         refuseIf(
                 bufferBytes < BUFFER_BYTES_MIN || bufferBytes > BUFFER_BYTES_MAX,

@@ -12,11 +12,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param hasGateway whether the API is also served as JSON
  * @param hasConsole whether {@code /console} is served
- * @param hasProfiles whether thread dumps, summaries of the heap and flight recordings are served
+ * @param hasProfiling whether thread dumps, summaries of the heap and flight recordings are served
  * @param hasExtensiveMetrics whether all calls have histograms
- * @param origins the origins from which browsers may send requests ({@code --cors})
- * @param hosts the host names that are accepted without TLS
- * @param usesCertificates whether a client's certificate names its user
+ * @param corsOrigins the origins from which browsers may send requests ({@code --cors})
+ * @param hostWhitelist the host names that are accepted without TLS
+ * @param hasClientCertAuth whether a client's certificate names its user
  * @param pingGapNanosMin shortest allowed time between two pings from a client
  * @param pingIntervalNanos time between two pings to a client; 0 for none
  * @param pingTimeoutNanos how long to wait for the response to a ping
@@ -28,11 +28,11 @@ import org.jspecify.annotations.Nullable;
 public record ClientPortConfig(
         boolean hasGateway,
         boolean hasConsole,
-        boolean hasProfiles,
+        boolean hasProfiling,
         boolean hasExtensiveMetrics,
-        Set<String> origins,
-        Set<String> hosts,
-        boolean usesCertificates,
+        Set<String> corsOrigins,
+        Set<String> hostWhitelist,
+        boolean hasClientCertAuth,
         long pingGapNanosMin,
         long pingIntervalNanos,
         long pingTimeoutNanos,

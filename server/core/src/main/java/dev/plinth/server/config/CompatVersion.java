@@ -11,17 +11,17 @@ public enum CompatVersion {
     V3_6("3.6", "3.6.14"),
     V3_7("3.7", "3.7.4");
 
-    private final String minor;
+    private final String majorMinor;
     private final String release;
 
-    CompatVersion(String minor, String release) {
-        this.minor = minor;
+    CompatVersion(String majorMinor, String release) {
+        this.majorMinor = majorMinor;
         this.release = release;
     }
 
     /** The version without its patch number, such as {@code 3.7}. */
-    public String minor() {
-        return minor;
+    public String majorMinor() {
+        return majorMinor;
     }
 
     /** The full version that the member announces, such as {@code 3.7.4}. */
@@ -31,7 +31,7 @@ public enum CompatVersion {
 
     /** The version as a cluster version, whose patch number is 0. */
     public String clusterVersion() {
-        return minor + ".0";
+        return majorMinor + ".0";
     }
 
     /** The next newer version, or this one if it is the newest. */
@@ -56,7 +56,7 @@ public enum CompatVersion {
     /** The highest version that {@code --compat-version} allows. */
     public static CompatVersion of(FlagValues flags) {
         for (CompatVersion version : values()) {
-            if (version.minor.equals(flags.text("compat-version"))) {
+            if (version.majorMinor.equals(flags.text("compat-version"))) {
                 return version;
             }
         }

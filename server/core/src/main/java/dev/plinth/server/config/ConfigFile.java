@@ -60,6 +60,7 @@ public final class ConfigFile {
                     "initial-advertise-peer-urls",
                     "advertise-client-urls");
 
+    // In these three maps, a key of the file's section leads to the name of the flag that it sets.
     private static final Map<String, String> CLIENT_TLS =
             Map.of(
                     "cert-file", "cert-file",
@@ -110,9 +111,8 @@ public final class ConfigFile {
                     "discovery-config",
                     Map.of("token", "discovery-token"));
 
-    // The beginnings of error messages, for invalid syntax and for invalid values.
-    private static final String NOT_YAML = "error converting YAML to JSON: yaml: ";
-    private static final String DOES_NOT_FIT = "error unmarshaling JSON: ";
+    private static final String SYNTAX_ERROR_PREFIX = "error converting YAML to JSON: yaml: ";
+    private static final String VALUE_ERROR_PREFIX = "error unmarshaling JSON: ";
 
     private final FlagValues values;
 
@@ -154,7 +154,7 @@ public final class ConfigFile {
         text.flip();
         if (result.isError()) {
             throw new ConfigException(
-                    NOT_YAML
+                    SYNTAX_ERROR_PREFIX
                             + String.format(
                                     Locale.ROOT,
                                     "line %d: a character is not valid %s; save the file as UTF-8",
@@ -175,7 +175,7 @@ public final class ConfigFile {
         if (root != null && !isNull(root)) {
             if (!(root instanceof MappingNode map)) {
                 throw new ConfigException(
-                        DOES_NOT_FIT
+                        VALUE_ERROR_PREFIX
                                 + String.format(
                                         Locale.ROOT,
                                         "line %d: expected lines like \"key: value\", with a space"
@@ -196,16 +196,16 @@ public final class ConfigFile {
         } catch (MarkedYamlEngineException e) {
             Optional<Mark> place = e.getProblemMark();
             throw new ConfigException(
-                    NOT_YAML
+                    SYNTAX_ERROR_PREFIX
                             + place.map(mark -> "line " + (mark.getLine() + 1) + ": ").orElse("")
-                            // A value that starts with * is taken for an alias. It may be a
-                            // password, so advice replaces it in the message.
+                            // YAML takes a value that starts with * for an alias, and the error
+                            // quotes it. The value may be a password, so replace it with advice.
                             + String.valueOf(e.getProblem())
                                     .replaceFirst(
                                             "(?s)(?<=undefined alias) .*",
                                             "; put a value that starts with * in quotes"));
         } catch (YamlEngineException e) {
-            throw new ConfigException(NOT_YAML + e.getMessage());
+            throw new ConfigException(SYNTAX_ERROR_PREFIX + e.getMessage());
         }
     }
 
@@ -219,10 +219,10 @@ public final class ConfigFile {
 
     /**
      * Returns the entries that have a value, by lower-case key. If several keys differ only in
-     * case, the lower-case one wins. Go's JSON decoder reads the keys in sorted order, where that
-     * one comes last.
+     * case, the lower-case one wins, as in etcd: Go's JSON decoder reads the keys in sorted order,
+     * in which lower case comes last.
      */
-    private static Map<String, Node> entries(MappingNode map) {
+    private static Map<String, Node> entriesByLowerCaseKey(MappingNode map) {
         Map<String, Node> byKey = new TreeMap<>();
         collect(map, byKey);
         Map<String, Node> entries = new TreeMap<>();
@@ -261,7 +261,7 @@ public final class ConfigFile {
     }
 
     private void readMap(MappingNode map) throws ConfigException {
-        Map<String, Node> entries = entries(map);
+        Map<String, Node> entries = entriesByLowerCaseKey(map);
         for (Map.Entry<String, Node> entry : entries.entrySet()) {
             String key = entry.getKey();
             Node value = entry.getValue();
@@ -271,17 +271,20 @@ public final class ConfigFile {
                 continue;
             }
             GoFlag flag = values.table().find(key);
-            if (flag == null || flag.standing() instanceof GoFlag.Standing.Ignored) {
-                ignore(key, value, key);
+            if (flag == null || flag.status() instanceof GoFlag.Status.Ignored) {
+                warnAboutUnknownKey(key, value, key);
             } else if (COMMAND_LINE_ONLY.contains(key)) {
-                values.note(key, line(value), "is ignored: it only works as a flag or variable");
-            } else if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
-                    && entries.containsKey(current)) {
-                values.note(key, line(value), "is ignored, because " + current + " is set");
+                values.addKeyWarning(
+                        key, line(value), "is ignored: it only works as a flag or variable");
+            } else if (flag.status() instanceof GoFlag.Status.Alias(String currentName)
+                    && entries.containsKey(currentName)) {
+                values.addKeyWarning(
+                        key, line(value), "is ignored, because " + currentName + " is set");
             } else {
                 set(key, key, value);
                 if (!etcdKeyOf(key).equals(key)) {
-                    values.note(key, line(value), "is used, but etcd only reads " + etcdKeyOf(key));
+                    values.addKeyWarning(
+                            key, line(value), "is used, but etcd only reads " + etcdKeyOf(key));
                 }
             }
         }
@@ -289,7 +292,7 @@ public final class ConfigFile {
 
     private void readSection(String section, Node value, Map<String, String> flagsByKey)
             throws ConfigException {
-        for (Map.Entry<String, Node> entry : entriesOf(section, value).entrySet()) {
+        for (Map.Entry<String, Node> entry : sectionEntries(section, value).entrySet()) {
             String key = section + "." + entry.getKey();
             String flag = flagsByKey.get(entry.getKey());
             if (flag != null) {
@@ -297,7 +300,7 @@ public final class ConfigFile {
             } else if (key.equals(DISCOVERY_CLIENT)) {
                 readSection(key, entry.getValue(), DISCOVERY);
             } else {
-                ignore(key, entry.getValue(), entry.getKey());
+                warnAboutUnknownKey(key, entry.getValue(), entry.getKey());
             }
         }
     }
@@ -306,14 +309,14 @@ public final class ConfigFile {
      * Records a warning about an unknown key. If the key's last part looks like a flag, the warning
      * suggests the right key.
      */
-    private void ignore(String key, Node value, String lastPart) {
+    private void warnAboutUnknownKey(String key, Node value, String lastPart) {
         String name = lastPart.replace('_', '-').replaceFirst("^-+", "");
         GoFlag flag = values.table().find(name);
         boolean isValidKey =
                 flag != null
                         && flag.group() != GoFlag.Group.HIDDEN
                         && !COMMAND_LINE_ONLY.contains(name);
-        values.note(
+        values.addKeyWarning(
                 key,
                 line(value),
                 isValidKey
@@ -335,12 +338,12 @@ public final class ConfigFile {
         return flag;
     }
 
-    private static Map<String, Node> entriesOf(String key, Node value) throws ConfigException {
+    private static Map<String, Node> sectionEntries(String key, Node value) throws ConfigException {
         if (value instanceof MappingNode map) {
-            return entries(map);
+            return entriesByLowerCaseKey(map);
         }
         throw new ConfigException(
-                DOES_NOT_FIT
+                VALUE_ERROR_PREFIX
                         + String.format(
                                 Locale.ROOT,
                                 "%s (line %d): needs indented lines like \"key: value\"",
@@ -348,57 +351,64 @@ public final class ConfigFile {
                                 line(value)));
     }
 
-    private void set(String key, String name, Node value) throws ConfigException {
-        GoFlag flag = Objects.requireNonNull(values.table().find(name));
+    private void set(String key, String flagName, Node value) throws ConfigException {
+        GoFlag flag = Objects.requireNonNull(values.table().find(flagName));
         try {
-            String text = flag.isOwnDuration() ? ownDuration(flag, value) : text(flag, value);
-            // As in etcd, an empty text leaves a choice at its default.
+            String text =
+                    flag.isPlinthDuration()
+                            ? readPlinthDuration(flag, value)
+                            : toFlagText(flag, value);
+            // As in etcd, an empty text keeps the default of a flag that has a fixed set of
+            // choices.
             if (!text.isEmpty() || !(flag.type() instanceof FlagSyntax.Choice)) {
                 values.set(flag, text);
             }
         } catch (IllegalArgumentException e) {
             throw new ConfigException(
-                    URL_KEYS.contains(name)
+                    URL_KEYS.contains(flagName)
                             ? String.format(
                                     Locale.ROOT,
                                     "unexpected error setting up %s: %s (line %d)",
                                     key,
                                     e.getMessage(),
                                     line(value))
-                            : DOES_NOT_FIT
+                            : VALUE_ERROR_PREFIX
                                     + String.format(
                                             Locale.ROOT,
                                             "%s (line %d): %s; accepted: %s",
                                             key,
                                             line(value),
                                             e.getMessage(),
-                                            accepted(flag)
+                                            describeAcceptedValues(flag)
                                                     + (takesUnlistedAuto(flag)
                                                             ? ", or auto"
                                                             : "")));
         }
     }
 
-    /** Whether the flag takes {@code auto} although {@link #accepted} does not list it. */
+    /**
+     * Whether the flag takes {@code auto} although {@link #describeAcceptedValues} does not list
+     * it.
+     */
     private static boolean takesUnlistedAuto(GoFlag flag) {
         return flag.takesAuto() && !(flag.type() instanceof FlagSyntax.Choice);
     }
 
     /**
      * Reads a duration flag that etcd does not have. Its value has a unit, as on the command line.
-     * Files for earlier releases have nanoseconds, so a number still works, unless it is so small
-     * that it must mean another unit.
+     * A bare number is read as nanoseconds, because files for earlier releases have those. But it
+     * is refused if it is so small that the user must have meant another unit.
      */
-    private String ownDuration(GoFlag flag, Node node) {
+    private String readPlinthDuration(GoFlag flag, Node node) {
         if (!(node instanceof ScalarNode scalar)) {
             throw new IllegalArgumentException("not a single value");
         }
         Object value = YamlValues.of(scalar);
-        if (value == null || YamlValues.asWhole(value).isEmpty()) {
+        if (value == null || YamlValues.asInteger(value).isEmpty()) {
             return GoDuration.format(
                     GoDuration.parseNanos(GoDuration.withoutSpaces(scalar.getValue())));
         }
-        String text = text(flag, node);
+        String text = toFlagText(flag, node);
         long nanos = GoDuration.parseNanos(text);
         // The smallest plausible value is 1 s if the default is an hour or more, and otherwise 1
         // ms.
@@ -410,20 +420,20 @@ public final class ConfigFile {
                     "missing unit in duration \"" + scalar.getValue() + "\"");
         }
         if (nanos != 0) {
-            values.note(flag.name(), line(node), "has no unit, and is read as " + text);
+            values.addKeyWarning(flag.name(), line(node), "has no unit, and is read as " + text);
         }
         return text;
     }
 
     /** Converts a YAML value to the text that the flag would have on the command line. */
-    private static String text(GoFlag flag, Node node) {
+    private static String toFlagText(GoFlag flag, Node node) {
         if (node.isRecursive()) {
             throw new IllegalArgumentException("contains itself");
         }
         // A list stands for its items with commas between them. No flag takes several durations.
-        if (node instanceof SequenceNode list && !(flag.type() instanceof FlagSyntax.Time)) {
+        if (node instanceof SequenceNode list && !(flag.type() instanceof FlagSyntax.Duration)) {
             return list.getValue().stream()
-                    .map(item -> text(flag, item))
+                    .map(item -> toFlagText(flag, item))
                     .collect(Collectors.joining(","));
         }
         if (!(node instanceof ScalarNode scalar)) {
@@ -434,17 +444,17 @@ public final class ConfigFile {
             return "";
         }
         return switch (flag.type()) {
-            case FlagSyntax.Time() ->
+            case FlagSyntax.Duration() ->
                     GoDuration.format(
-                            YamlValues.asWhole(value)
+                            YamlValues.asInteger(value)
                                     .filter(nanos -> nanos.bitLength() < Long.SIZE)
-                                    .orElseThrow(() -> refused(scalar))
+                                    .orElseThrow(() -> invalidValue(scalar))
                                     .longValue());
-            case FlagSyntax.Whole(var _, var _) ->
+            case FlagSyntax.WholeNumber(var _, var _) ->
                     value instanceof String quoted
                             ? quoted
-                            : YamlValues.asWhole(value)
-                                    .orElseThrow(() -> refused(scalar))
+                            : YamlValues.asInteger(value)
+                                    .orElseThrow(() -> invalidValue(scalar))
                                     .toString();
             case FlagSyntax.Bool() -> value.toString();
             // etcd rejects a number or boolean here. We use it as it was written.
@@ -452,22 +462,22 @@ public final class ConfigFile {
         };
     }
 
-    private static IllegalArgumentException refused(ScalarNode scalar) {
+    private static IllegalArgumentException invalidValue(ScalarNode scalar) {
         return new IllegalArgumentException("\"" + scalar.getValue() + "\" does not fit");
     }
 
     /** Describes the values that a flag accepts, for an error message. */
-    private static String accepted(GoFlag flag) {
+    private static String describeAcceptedValues(GoFlag flag) {
         return switch (flag.type()) {
             case FlagSyntax.Bool() -> "true or false, also yes, no, on, off";
-            case FlagSyntax.Whole(var min, var max) ->
+            case FlagSyntax.WholeNumber(var min, var max) ->
                     String.format(
                             Locale.ROOT,
                             "a whole number from %d to %d, as 8000000000, 8_000_000_000 or 8e9",
                             min,
                             max);
-            case FlagSyntax.Time() ->
-                    flag.isOwnDuration()
+            case FlagSyntax.Duration() ->
+                    flag.isPlinthDuration()
                             ? "a number with the unit ms, s, m or h, such as 72h or 1m30s"
                             : "nanoseconds as a number, 5000000000 or 5e9 for 5s";
             case FlagSyntax.Choice(var words) -> String.join(", ", words);

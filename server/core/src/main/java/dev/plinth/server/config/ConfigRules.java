@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ConfigRules {
     private static final long DEFAULT_QUOTA_BYTES = 2L << 30;
-    private static final long CATCH_UP_ENTRIES = 5000;
+    private static final long DEFAULT_CATCH_UP_ENTRIES = 5000;
     private static final long ELECTION_MILLIS_MAX = 50_000;
     private static final long REQUEST_BYTES_MAX = 512L << 20;
     private static final long SAMPLING_MAX = 1_000_000;
@@ -35,7 +35,7 @@ public final class ConfigRules {
             Set.of("debug", "info", "warn", "error", "dpanic", "panic", "fatal");
 
     /** The values of {@code --log-outputs} that are never rotated. */
-    private static final Set<String> STREAMS = Set.of("default", "stderr", "stdout");
+    private static final Set<String> STANDARD_STREAMS = Set.of("default", "stderr", "stdout");
 
     private final FlagValues flags;
 
@@ -48,12 +48,12 @@ public final class ConfigRules {
      *
      * @throws ConfigException with etcd's message for the first violated rule
      */
-    public static ServerConfig conclude(FlagValues flags) throws ConfigException {
-        return new ConfigRules(flags).conclude();
+    public static ServerConfig buildConfig(FlagValues flags) throws ConfigException {
+        return new ConfigRules(flags).buildConfig();
     }
 
-    private ServerConfig conclude() throws ConfigException {
-        ServerConfig.LogConfig log = log();
+    private ServerConfig buildConfig() throws ConfigException {
+        ServerConfig.LogConfig log = logConfig();
         ServerConfig.Listeners listeners = listeners();
         checkDiscovery();
         ServerConfig.Raft raft = raft();
@@ -108,7 +108,7 @@ public final class ConfigRules {
         }
     }
 
-    private ServerConfig.LogConfig log() throws ConfigException {
+    private ServerConfig.LogConfig logConfig() throws ConfigException {
         String logger = flags.text("logger");
         refuseIf(logger.equals("capnslog"), "--logger=capnslog is removed in v3.5");
         refuseIf(!logger.equals("zap"), "unknown logger option \"" + logger + "\"");
@@ -116,9 +116,9 @@ public final class ConfigRules {
         refuseIf(
                 outputs.size() > 1 && outputs.contains("default"),
                 "multi logoutput for \"default\" is not supported yet");
-        // Rotation needs one log file, unless there is an audit log. Several outputs without any
-        // file pass too.
-        long files = outputs.stream().filter(output -> !STREAMS.contains(output)).count();
+        // Rotation needs exactly one file among the outputs. There are two exceptions: an audit log
+        // is configured, or there are several outputs and none of them is a file.
+        long files = outputs.stream().filter(output -> !STANDARD_STREAMS.contains(output)).count();
         refuseIf(
                 flags.bool("enable-log-rotation")
                         && flags.text("audit-log").isEmpty()
@@ -144,9 +144,7 @@ public final class ConfigRules {
         return log;
     }
 
-    /**
-     * The value of a flag, or {@code otherwise} if it is empty, which etcd accepts for these flags.
-     */
+    /** Returns a flag's value, or {@code otherwise} if the value is empty. */
     private String textOr(String flag, String otherwise) {
         String text = flags.text(flag);
         return text.isEmpty() ? otherwise : text;
@@ -166,10 +164,10 @@ public final class ConfigRules {
     private ServerConfig.Listeners listeners() throws ConfigException {
         ServerConfig.Listeners listeners =
                 new ServerConfig.Listeners(
-                        listeners("listen-client-urls"),
-                        listeners("listen-client-http-urls"),
-                        listeners("listen-peer-urls"),
-                        listeners("listen-metrics-urls"),
+                        listenUrls("listen-client-urls"),
+                        listenUrls("listen-client-http-urls"),
+                        listenUrls("listen-peer-urls"),
+                        listenUrls("listen-metrics-urls"),
                         flags.bool("socket-reuse-port"),
                         flags.bool("socket-reuse-address"));
         checkBindable(listeners.peer());
@@ -193,12 +191,12 @@ public final class ConfigRules {
      * The URLs in a flag. Like in etcd, an address that is listed twice has one listener, and only
      * a listener for clients can serve connections both with and without TLS.
      */
-    private List<ListenUrl> listeners(String flag) throws ConfigException {
+    private List<ListenUrl> listenUrls(String flag) throws ConfigException {
         Map<String, ListenUrl> urls = new LinkedHashMap<>();
         for (ListenUrl url : flags.urls(flag)) {
-            // A socket file may have the name of a network address.
-            String place = (url.isUnix() ? "unix " : "") + url.address();
-            ListenUrl other = urls.putIfAbsent(place, url);
+            // The prefix keeps a socket file apart from a network address with the same name.
+            String addressKey = (url.isUnix() ? "unix " : "") + url.address();
+            ListenUrl other = urls.putIfAbsent(addressKey, url);
             if (other == null || other.isSecure() == url.isSecure()) {
                 continue;
             }
@@ -207,21 +205,21 @@ public final class ConfigRules {
                         "--%s has both %s and %s, but an address can only be served with or without TLS"
                                 .formatted(flag, other.text(), url.text()));
             }
-            urls.put(place, url.isSecure() ? url.sharedWith(other) : other.sharedWith(url));
+            urls.put(addressKey, url.isSecure() ? url.sharedWith(other) : other.sharedWith(url));
         }
         return List.copyOf(urls.values());
     }
 
     private static void checkBindable(List<ListenUrl> urls) throws ConfigException {
         for (ListenUrl url : urls) {
-            if (url.isUnix() || url.host().equals("localhost") || isAddress(url.host())) {
+            if (url.isUnix() || url.host().equals("localhost") || isIpAddress(url.host())) {
                 continue;
             }
             throw new ConfigException("expected IP in URL for binding (" + url.text() + ")");
         }
     }
 
-    private static boolean isAddress(String host) {
+    private static boolean isIpAddress(String host) {
         try {
             InetAddress.ofLiteral(host);
             return true;
@@ -232,7 +230,7 @@ public final class ConfigRules {
 
     private void checkDiscovery() throws ConfigException {
         List<String> endpoints = flags.words("discovery-endpoints");
-        long ways =
+        long bootstrapMethods =
                 Stream.of(
                                 flags.hasValue("initial-cluster") && !hasDefaultCluster(),
                                 flags.hasValue("discovery-srv"),
@@ -240,7 +238,7 @@ public final class ConfigRules {
                         .filter(isUsed -> isUsed)
                         .count();
         refuseIf(
-                ways > 1,
+                bootstrapMethods > 1,
                 "multiple discovery or bootstrap flags are set. Choose one of"
                         + " \"initial-cluster\", \"discovery-endpoints\" or \"discovery-srv\"");
         refuseIf(
@@ -261,45 +259,45 @@ public final class ConfigRules {
 
     private ServerConfig.Raft raft() throws ConfigException {
         long tickMillis = flags.number("heartbeat-interval");
-        long election = flags.number("election-timeout");
+        long electionMillis = flags.number("election-timeout");
         refuseIf(tickMillis == 0, "--heartbeat-interval must be >0 (set to 0ms)");
-        refuseIf(election == 0, "--election-timeout must be >0 (set to 0ms)");
-        if (tickMillis > election / 5) {
+        refuseIf(electionMillis == 0, "--election-timeout must be >0 (set to 0ms)");
+        if (tickMillis > electionMillis / 5) {
             throw new ConfigException(
                     String.format(
                             Locale.ROOT,
                             "--election-timeout[%dms] should be at least as 5 times as"
                                     + " --heartbeat-interval[%dms]",
-                            election,
+                            electionMillis,
                             tickMillis));
         }
-        if (election > ELECTION_MILLIS_MAX) {
+        if (electionMillis > ELECTION_MILLIS_MAX) {
             throw new ConfigException(
                     String.format(
                             Locale.ROOT,
                             "--election-timeout[%dms] is too long, and should be set less than %dms",
-                            election,
+                            electionMillis,
                             ELECTION_MILLIS_MAX));
         }
         long snapshotCount = flags.number("snapshot-count");
-        long catchUpEntries = flags.numberOr("snapshot-catchup-entries", /* automatic= */ 0);
+        long catchUpEntries = flags.numberOr("snapshot-catchup-entries", /* valueForAuto= */ 0);
         return new ServerConfig.Raft(
                 tickMillis,
-                election,
+                electionMillis,
                 flags.bool("pre-vote"),
                 flags.bool("initial-election-tick-advance"),
                 snapshotCount == 0 ? 10_000 : snapshotCount,
-                catchUpEntries == 0 ? CATCH_UP_ENTRIES : catchUpEntries,
-                flags.numberOr("snapshot-catchup-bytes", /* automatic= */ 0),
+                catchUpEntries == 0 ? DEFAULT_CATCH_UP_ENTRIES : catchUpEntries,
+                flags.numberOr("snapshot-catchup-bytes", /* valueForAuto= */ 0),
                 catchesUpFromDisk(),
                 flags.bool("one-round-trip"),
                 flags.bool("allow-suspect-snapshots"));
     }
 
     /**
-     * Whether slow followers get old entries from the log's files. With {@code auto}, they do
-     * unless the operator has limited the entries for slow followers, and so expects a snapshot
-     * beyond that limit, as from etcd.
+     * Whether slow followers get old entries from the log's files. {@code auto} means yes, unless
+     * the operator has limited the catch-up entries or bytes. That operator expects etcd's
+     * behavior: a follower beyond the limit gets a snapshot.
      */
     private boolean catchesUpFromDisk() {
         return flags.isAuto("catch-up-from-disk")
@@ -391,15 +389,16 @@ public final class ConfigRules {
         refuseIf(
                 min.equals("TLS1.3") && !flags.words("cipher-suites").isEmpty(),
                 "cipher suites cannot be configured when only TLS1.3 is enabled");
-        boolean hasClientKey =
+        boolean hasClientPortCertificate =
                 TlsSettings.ofClients(flags).hasCertificate() || flags.bool("auto-tls");
         refuseIf(
-                !hasClientKey && listeners.metrics().stream().anyMatch(ListenUrl::isSecure),
+                !hasClientPortCertificate
+                        && listeners.metrics().stream().anyMatch(ListenUrl::isSecure),
                 "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url");
         List<ListenUrl> clients = new ArrayList<>(listeners.client());
         clients.addAll(listeners.clientHttp());
         for (ListenUrl url : clients) {
-            if (url.isSecure() && !hasClientKey) {
+            if (url.isSecure() && !hasClientPortCertificate) {
                 throw new ConfigException(
                         "TLS key/cert (--cert-file, --key-file) must be provided for client url "
                                 + url.text()
@@ -437,18 +436,18 @@ public final class ConfigRules {
      */
     private ServerConfig.Storage storage() {
         long quota = flags.number("quota-backend-bytes");
-        long interval = flags.nanos("backend-batch-interval");
-        long limit = flags.number("backend-batch-limit");
+        long batchIntervalNanos = flags.nanos("backend-batch-interval");
+        long batchLimit = flags.number("backend-batch-limit");
         long compactionBatch = flags.number("compaction-batch-limit");
-        long pause = flags.nanos("compaction-sleep-interval");
+        long compactionPauseNanos = flags.nanos("compaction-sleep-interval");
         return new ServerConfig.Storage(
                 quota == 0 ? DEFAULT_QUOTA_BYTES : quota,
-                interval == 0 ? 100_000_000L : Math.max(1, interval),
-                limit == 0 ? 10_000 : Math.max(1, limit),
+                batchIntervalNanos == 0 ? 100_000_000L : Math.max(1, batchIntervalNanos),
+                batchLimit == 0 ? 10_000 : Math.max(1, batchLimit),
                 flags.number("max-snapshots"),
                 flags.number("max-wals"),
                 (int) Math.min(compactionBatch <= 0 ? 1000 : compactionBatch, 1 << 20),
-                pause <= 0 ? 10_000_000L : pause,
+                compactionPauseNanos <= 0 ? 10_000_000L : compactionPauseNanos,
                 flags.bool("unsafe-no-fsync"),
                 // A forced new cluster loses the entries that only other members had, so it may
                 // also accept a log whose end is missing.
@@ -472,15 +471,17 @@ public final class ConfigRules {
         }
         // In these two flags, 0 selects the default: 300 ms and 10 minutes. Progress notifications
         // are at least 100 ms apart.
-        long unary = flags.nanos("warning-unary-request-duration");
-        long progress = flags.nanos("watch-progress-notify-interval");
+        long unaryWarningNanos = flags.nanos("warning-unary-request-duration");
+        long progressIntervalNanos = flags.nanos("watch-progress-notify-interval");
         return new ServerConfig.Requests(
                 flags.number("max-txn-ops"),
                 requestBytes,
                 flags.number("max-concurrent-streams"),
-                unary == 0 ? 300_000_000L : unary,
+                unaryWarningNanos == 0 ? 300_000_000L : unaryWarningNanos,
                 flags.nanos("warning-apply-duration"),
-                progress == 0 ? 600_000_000_000L : Math.max(progress, 100_000_000L),
+                progressIntervalNanos == 0
+                        ? 600_000_000_000L
+                        : Math.max(progressIntervalNanos, 100_000_000L),
                 flags.isAuto("memory-budget-bytes")
                         ? OptionalLong.empty()
                         : OptionalLong.of(flags.number("memory-budget-bytes")));

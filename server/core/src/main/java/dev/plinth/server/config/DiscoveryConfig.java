@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * of {@code --initial-cluster}. Each component has the value of a {@code --discovery-} flag.
  *
  * @param isPlain whether to connect to the discovery service without TLS
- * @param authorities the file with the CA certificates that verify the service
+ * @param caFile the file with the CA certificates that verify the service
  * @param v2Proxy the value of etcd's former flag {@code --proxy}
  * @param v2Url the value of etcd's former flag {@code --discovery}
  */
@@ -17,15 +17,15 @@ public record DiscoveryConfig(
         String srvDomain,
         String srvName,
         List<String> endpoints,
-        Login login,
-        long dialNanos,
+        CallSettings callSettings,
+        long dialTimeoutNanos,
         long pingIntervalNanos,
         long pingTimeoutNanos,
         boolean isPlain,
         boolean skipsVerification,
         @Nullable Path certificate,
         @Nullable Path key,
-        @Nullable Path authorities,
+        @Nullable Path caFile,
         String v2Proxy,
         String v2Url) {
     /**
@@ -34,7 +34,8 @@ public record DiscoveryConfig(
      * @param token names the cluster
      * @param user empty if the service needs no login
      */
-    public record Login(String token, long requestNanos, String user, String password) {}
+    public record CallSettings(
+            String token, long requestTimeoutNanos, String user, String password) {}
 
     static DiscoveryConfig of(FlagValues flags) {
         String user = flags.text("discovery-user");
@@ -48,7 +49,7 @@ public record DiscoveryConfig(
                 flags.text("discovery-srv"),
                 flags.text("discovery-srv-name"),
                 flags.words("discovery-endpoints"),
-                new Login(
+                new CallSettings(
                         flags.text("discovery-token"),
                         flags.nanos("discovery-request-timeout"),
                         user,

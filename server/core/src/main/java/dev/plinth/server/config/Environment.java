@@ -19,15 +19,15 @@ public final class Environment {
      * etcd's variables that set no flag. The caller reads ETCD_CONFIG_FILE; we do not need the
      * others.
      */
-    private static final Set<String> OTHERS =
+    private static final Set<String> NON_FLAG_VARIABLES =
             Set.of("ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY", "ETCD_VERSION", "ETCD_CONFIG_FILE");
 
     /**
      * A line to log later, because the log is not open yet while the variables are read.
      *
-     * @param fields names and values in turn
+     * @param fields alternating names and values
      */
-    public record Note(boolean isWarning, String message, List<String> fields) {}
+    public record LogLine(boolean isWarning, String message, List<String> fields) {}
 
     private Environment() {}
 
@@ -37,22 +37,22 @@ public final class Environment {
      * @return lines for the log
      * @throws ConfigException if a variable is invalid, or its flag is given too
      */
-    public static List<Note> apply(Map<String, String> variables, FlagValues values)
+    public static List<LogLine> apply(Map<String, String> variables, FlagValues values)
             throws ConfigException {
-        List<Note> notes = new ArrayList<>();
+        List<LogLine> logLines = new ArrayList<>();
         Set<String> givenAsFlags = Set.copyOf(values.givenNames());
         Set<String> givenUnderOldName = new HashSet<>();
         Map<String, GoFlag> flagsByVariable = new TreeMap<>();
         for (GoFlag flag : values.table().all()) {
             flagsByVariable.put(flag.variable(), flag);
-            if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
+            if (flag.status() instanceof GoFlag.Status.Alias(String current)
                     && values.formerNames().contains(flag.name())) {
                 givenUnderOldName.add(current);
             }
         }
         if (!variables.getOrDefault("ETCD_VERSION", "").isEmpty()) {
-            notes.add(
-                    new Note(
+            logLines.add(
+                    new LogLine(
                             /* isWarning= */ true,
                             "cannot set special environment variable",
                             List.of(
@@ -64,15 +64,15 @@ public final class Environment {
         for (Map.Entry<String, String> variable : new TreeMap<>(variables).entrySet()) {
             String key = variable.getKey();
             String value = variable.getValue();
-            if (!key.startsWith(PREFIX) || OTHERS.contains(key) || value.isEmpty()) {
+            if (!key.startsWith(PREFIX) || NON_FLAG_VARIABLES.contains(key) || value.isEmpty()) {
                 continue;
             }
             GoFlag flag = flagsByVariable.get(key);
             if (flag == null) {
                 // Hide the value. It may be anything, such as the ETCD_ROOT_PASSWORD of a container
                 // image.
-                notes.add(
-                        new Note(
+                logLines.add(
+                        new LogLine(
                                 /* isWarning= */ true,
                                 "unrecognized environment variable",
                                 List.of("environment-variable", key + "=" + Secrets.HIDDEN)));
@@ -81,8 +81,8 @@ public final class Environment {
             if (givenUnderOldName.contains(flag.name())) {
                 // The flag was given under its old name. Only warn: etcd 3.5 starts with this
                 // combination, because it does not know the variable.
-                notes.add(
-                        new Note(
+                logLines.add(
+                        new LogLine(
                                 /* isWarning= */ true,
                                 "environment variable is shadowed by a flag's former spelling",
                                 List.of("variable-name", key)));
@@ -97,17 +97,17 @@ public final class Environment {
                                 + key);
             }
             set(values, flag, value);
-            notes.add(
-                    new Note(
+            logLines.add(
+                    new LogLine(
                             /* isWarning= */ false,
                             "recognized and used environment variable",
                             List.of(
                                     "variable-name",
                                     key,
                                     "variable-value",
-                                    Secrets.inValue(flag.name(), value))));
+                                    Secrets.hideInValue(flag.name(), value))));
         }
-        return notes;
+        return logLines;
     }
 
     private static void set(FlagValues values, GoFlag flag, String value) throws ConfigException {

@@ -83,7 +83,7 @@ public record FeatureGates(Map<Gate, Boolean> given) {
 
     private static boolean parseBoolean(String name, String value) {
         try {
-            return new FlagSyntax.Bool().check(value).equals("true");
+            return new FlagSyntax.Bool().normalize(value).equals("true");
         } catch (IllegalArgumentException _) {
             throw new IllegalArgumentException(
                     "invalid value of " + name + ": " + value + ", err: not a truth value");

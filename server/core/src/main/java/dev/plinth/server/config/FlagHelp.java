@@ -59,7 +59,7 @@ public final class FlagHelp {
             used = 0;
         }
         out.repeat(' ', TEXT_COLUMN - used).append(flag.help());
-        if (flag.standing() instanceof GoFlag.Standing.Inert(String instead)) {
+        if (flag.status() instanceof GoFlag.Status.Inert(String instead)) {
             out.append(" Accepted without effect: ").append(instead).append('.');
         }
         out.append('\n');

@@ -9,22 +9,23 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * The type of a flag's value, which checks the value's text. The messages of the exceptions are
- * those of Go's flag package and of etcd, because operators' scripts may depend on them.
+ * The type of a flag's value. Each type checks and normalizes the value's text. The messages of the
+ * exceptions are those of Go's flag package and of etcd, because operators' scripts may depend on
+ * them.
  */
 public sealed interface FlagSyntax {
     /**
-     * Checks a value.
+     * Checks a value, and converts it to its canonical form.
      *
      * @return the value in canonical form
      * @throws IllegalArgumentException with the reason
      */
-    String check(String text);
+    String normalize(String text);
 
     /** Any text. */
     record Text() implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             return text;
         }
     }
@@ -32,7 +33,7 @@ public sealed interface FlagSyntax {
     /** A boolean. On the command line, its value can only follow after {@code =}. */
     record Bool() implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             Boolean value = GoBoolean.parse(text);
             if (value == null) {
                 throw new IllegalArgumentException("parse error");
@@ -44,31 +45,31 @@ public sealed interface FlagSyntax {
     /**
      * An integer within limits, in decimal or with the prefix {@code 0x}, {@code 0o} or {@code 0b}.
      */
-    record Whole(BigInteger min, BigInteger max) implements FlagSyntax {
-        static final Whole INT64 = signed(64);
-        public static final Whole UINT64 = unsigned(64);
-        static final Whole UINT32 = unsigned(32);
+    record WholeNumber(BigInteger min, BigInteger max) implements FlagSyntax {
+        static final WholeNumber INT64 = signed(64);
+        public static final WholeNumber UINT64 = unsigned(64);
+        static final WholeNumber UINT32 = unsigned(32);
 
-        static Whole signed(int bits) {
+        static WholeNumber signed(int bits) {
             BigInteger limit = BigInteger.ONE.shiftLeft(bits - 1);
-            return new Whole(limit.negate(), limit.subtract(BigInteger.ONE));
+            return new WholeNumber(limit.negate(), limit.subtract(BigInteger.ONE));
         }
 
-        static Whole unsigned(int bits) {
-            return new Whole(
+        static WholeNumber unsigned(int bits) {
+            return new WholeNumber(
                     BigInteger.ZERO, BigInteger.ONE.shiftLeft(bits).subtract(BigInteger.ONE));
         }
 
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             // An unsigned number must have no sign, not even a plus.
             boolean hasSign = text.startsWith("-") || text.startsWith("+");
             BigInteger value = min.signum() == 0 && hasSign ? null : GoInteger.parse(text);
             if (value == null) {
-                throw refusal(text, "parse error");
+                throw invalidNumber(text, "parse error");
             }
             if (value.compareTo(min) < 0 || value.compareTo(max) > 0) {
-                throw refusal(text, "value out of range");
+                throw invalidNumber(text, "value out of range");
             }
             return value.toString();
         }
@@ -77,7 +78,7 @@ public sealed interface FlagSyntax {
          * Creates the error for an invalid number. etcd reads unsigned numbers of 32 bits with
          * other code, which words its errors differently.
          */
-        private IllegalArgumentException refusal(String text, String reason) {
+        private IllegalArgumentException invalidNumber(String text, String reason) {
             return new IllegalArgumentException(
                     equals(UINT32)
                             ? "strconv.ParseUint: parsing "
@@ -89,9 +90,9 @@ public sealed interface FlagSyntax {
     }
 
     /** A duration with units. */
-    record Time() implements FlagSyntax {
+    record Duration() implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             try {
                 return GoDuration.format(GoDuration.parseNanos(text));
             } catch (IllegalArgumentException _) {
@@ -103,7 +104,7 @@ public sealed interface FlagSyntax {
     /** One of several fixed words. */
     record Choice(List<String> words) implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             if (!words.contains(text)) {
                 throw new IllegalArgumentException("invalid value");
             }
@@ -117,7 +118,7 @@ public sealed interface FlagSyntax {
      */
     record Urls() implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             if (text.isEmpty()) {
                 return text;
             }
@@ -133,7 +134,7 @@ public sealed interface FlagSyntax {
      */
     record Words() implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             return text;
         }
     }
@@ -141,7 +142,7 @@ public sealed interface FlagSyntax {
     /** Feature gates, {@code Name=true,…}. */
     record Gates() implements FlagSyntax {
         @Override
-        public String check(String text) {
+        public String normalize(String text) {
             FeatureGates.parse(text);
             return text;
         }

@@ -4,14 +4,14 @@ import static dev.plinth.server.config.GoFlag.AUTO;
 
 import dev.plinth.server.config.FlagSyntax.Bool;
 import dev.plinth.server.config.FlagSyntax.Choice;
+import dev.plinth.server.config.FlagSyntax.Duration;
 import dev.plinth.server.config.FlagSyntax.Gates;
 import dev.plinth.server.config.FlagSyntax.Text;
-import dev.plinth.server.config.FlagSyntax.Time;
 import dev.plinth.server.config.FlagSyntax.Urls;
-import dev.plinth.server.config.FlagSyntax.Whole;
+import dev.plinth.server.config.FlagSyntax.WholeNumber;
 import dev.plinth.server.config.FlagSyntax.Words;
 import dev.plinth.server.config.GoFlag.Group;
-import dev.plinth.server.config.GoFlag.Standing;
+import dev.plinth.server.config.GoFlag.Status;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -26,32 +26,32 @@ import org.jspecify.annotations.Nullable;
  * <p>Immutable.
  */
 public final class FlagTable {
-    private static final Standing ACTIVE = new Standing.Active();
+    private static final Status ACTIVE = new Status.Active();
     private static final String LOCAL_CLIENT = "http://localhost:2379";
     private static final String LOCAL_PEER = "http://localhost:2380";
 
     private final Map<String, GoFlag> flags = new LinkedHashMap<>();
 
     /** The group of the flags that are added next. */
-    private Group group = Group.MEMBER;
+    private Group currentGroup = Group.MEMBER;
 
     private FlagTable() {}
 
     /** Creates the table of the server's flags. */
     public static FlagTable standard() {
         FlagTable table = new FlagTable();
-        table.addMember();
-        table.addClustering();
-        table.addSecurity();
-        table.addAuth();
-        table.addMonitoring();
-        table.addMaintenance();
-        table.addUnsafeAndOther();
-        table.addOwn();
-        table.addBackup();
+        table.addMemberFlags();
+        table.addClusteringFlags();
+        table.addSecurityFlags();
+        table.addAuthFlags();
+        table.addMonitoringFlags();
+        table.addMaintenanceFlags();
+        table.addUnsafeAndOtherFlags();
+        table.addPlinthFlags();
+        table.addBackupFlags();
         table.addFormerSpellings();
-        table.addV2();
-        table.addIgnored();
+        table.addV2Flags();
+        table.addIgnoredFlags();
         return table;
     }
 
@@ -78,8 +78,8 @@ public final class FlagTable {
      * Adds the first group of flags. Here and in the other groups, each call of {@code text},
      * {@code bool} and so on passes a flag's name, its default and its help text.
      */
-    private void addMember() {
-        group = Group.MEMBER;
+    private void addMemberFlags() {
+        currentGroup = Group.MEMBER;
         text("name", "default", "Name of this member, unique in the cluster.");
         text("data-dir", "", "Data directory; NAME.etcd if empty.");
         text("wal-dir", "", "Directory for the write-ahead log, if not in the data directory.");
@@ -124,7 +124,7 @@ public final class FlagTable {
                 "",
                 "How to store the list of free pages: array or map.",
                 "Plinth has a different structure for this list");
-        time(
+        duration(
                 "backend-batch-interval",
                 "0s",
                 "Longest time until changes move into the database file, which is durable at checkpoints; 0 means 100ms.");
@@ -136,24 +136,24 @@ public final class FlagTable {
         uint64("max-request-bytes", "1572864", "Most bytes in a request.");
         add(
                 "max-concurrent-streams",
-                Whole.UINT32,
+                WholeNumber.UINT32,
                 "4294967295",
                 "Most concurrent streams on a client's connection; at most one per 32 KiB of heap.",
                 ACTIVE);
-        time(
+        duration(
                 "grpc-keepalive-min-time",
                 "5s",
                 "Shortest allowed time between two pings from a client.");
-        time(
+        duration(
                 "grpc-keepalive-interval",
                 "2h0m0s",
                 "Time between two pings to a client; 0 turns them off.");
-        time("grpc-keepalive-timeout", "20s", "How long to wait for the response to a ping.");
+        duration("grpc-keepalive-timeout", "20s", "How long to wait for the response to a ping.");
         bool("socket-reuse-port", "false", "Set SO_REUSEPORT on listeners.");
         bool("socket-reuse-address", "false", "Set SO_REUSEADDR on listeners.");
         bool("enable-grpc-gateway", "true", "Also serve the API as JSON over HTTP.");
-        time("raft-read-timeout", "5s", "Read timeout of a connection between members.");
-        time("raft-write-timeout", "5s", "Write timeout of a connection between members.");
+        duration("raft-read-timeout", "5s", "Read timeout of a connection between members.");
+        duration("raft-write-timeout", "5s", "Write timeout of a connection between members.");
         add(
                 "feature-gates",
                 new Gates(),
@@ -162,8 +162,8 @@ public final class FlagTable {
                 ACTIVE);
     }
 
-    private void addClustering() {
-        group = Group.CLUSTERING;
+    private void addClusteringFlags() {
+        currentGroup = Group.CLUSTERING;
         urls("initial-advertise-peer-urls", LOCAL_PEER, "This member's URLs for other members.");
         urls("advertise-client-urls", LOCAL_CLIENT, "This member's URLs for clients.");
         text(
@@ -182,13 +182,22 @@ public final class FlagTable {
                 "Token that distinguishes this cluster from others with the same URLs.");
         words("discovery-endpoints", "", "Endpoints of the discovery service.");
         text("discovery-token", "", "Token of this cluster at the discovery service.");
-        time("discovery-dial-timeout", "2s", "Time limit for connecting to the discovery service.");
-        time(
+        duration(
+                "discovery-dial-timeout",
+                "2s",
+                "Time limit for connecting to the discovery service.");
+        duration(
                 "discovery-request-timeout",
                 "5s",
                 "Time limit for a request to the discovery service.");
-        time("discovery-keepalive-time", "2s", "Time between two pings to the discovery service.");
-        time("discovery-keepalive-timeout", "6s", "How long to wait for the response to a ping.");
+        duration(
+                "discovery-keepalive-time",
+                "2s",
+                "Time between two pings to the discovery service.");
+        duration(
+                "discovery-keepalive-timeout",
+                "6s",
+                "How long to wait for the response to a ping.");
         bool(
                 "discovery-insecure-transport",
                 "true",
@@ -231,8 +240,8 @@ public final class FlagTable {
                 ACTIVE);
     }
 
-    private void addSecurity() {
-        group = Group.SECURITY;
+    private void addSecurityFlags() {
+        currentGroup = Group.SECURITY;
         text("cert-file", "", "Certificate of the client listeners.");
         text("key-file", "", "Its key.");
         inert(
@@ -277,8 +286,8 @@ public final class FlagTable {
         words("host-whitelist", "*", "Host names accepted in HTTP requests without TLS.");
     }
 
-    private void addAuth() {
-        group = Group.AUTH;
+    private void addAuthFlags() {
+        currentGroup = Group.AUTH;
         text("auth-token", "simple", "Type of tokens: simple, or jwt,key=value,…");
         uint64("bcrypt-cost", "10", "Cost factor for password hashes, from 4 to 31.");
         uint64(
@@ -287,8 +296,8 @@ public final class FlagTable {
                 "Seconds until an unused simple token expires; 0 means 300.");
     }
 
-    private void addMonitoring() {
-        group = Group.MONITORING;
+    private void addMonitoringFlags() {
+        currentGroup = Group.MONITORING;
         bool(
                 "enable-pprof",
                 "false",
@@ -316,11 +325,14 @@ public final class FlagTable {
                 "{\"maxsize\": 100, \"maxage\": 0, \"maxbackups\": 0, \"localtime\": false,"
                         + " \"compress\": false}",
                 "When to rotate the log file. Sizes are in megabytes, ages in days.");
-        time(
+        duration(
                 "warning-apply-duration",
                 "100ms",
                 "Log requests that take longer than this to apply.");
-        time("warning-unary-request-duration", "300ms", "Log requests that take longer than this.");
+        duration(
+                "warning-unary-request-duration",
+                "300ms",
+                "Log requests that take longer than this.");
         bool("enable-distributed-tracing", "false", "Export traces with OTLP.");
         text("distributed-tracing-address", "localhost:4317", "Address of the trace collector.");
         text("distributed-tracing-service-name", "etcd", "Service name in traces.");
@@ -328,13 +340,13 @@ public final class FlagTable {
         int64("distributed-tracing-sampling-rate", "0", "How many of a million traces to export.");
     }
 
-    private void addMaintenance() {
-        group = Group.MAINTENANCE;
-        time(
+    private void addMaintenanceFlags() {
+        currentGroup = Group.MAINTENANCE;
+        duration(
                 "corrupt-check-time",
                 "0s",
                 "Time between two comparisons of the members' data; 0 turns them off.");
-        time(
+        duration(
                 "compact-hash-check-time",
                 "1m0s",
                 "Time between two comparisons of the members' hashes after compactions.");
@@ -342,15 +354,15 @@ public final class FlagTable {
                 "compaction-batch-limit",
                 "0",
                 "Revisions that a compaction processes at a time; 0 means 1000.");
-        time(
+        duration(
                 "compaction-sleep-interval",
                 "0s",
                 "Pause of a compaction after each batch; 0 means 10ms.");
-        time(
+        duration(
                 "watch-progress-notify-interval",
                 "0s",
                 "Time between progress notifications to watches; 0 means 10m.");
-        time(
+        duration(
                 "downgrade-check-time",
                 "5s",
                 "Time between two checks whether a downgrade is complete.");
@@ -361,20 +373,20 @@ public final class FlagTable {
         int64("max-learners", "1", "Most learners in a cluster.");
     }
 
-    private void addUnsafeAndOther() {
-        group = Group.UNSAFE;
+    private void addUnsafeAndOtherFlags() {
+        currentGroup = Group.UNSAFE;
         bool(
                 "force-new-cluster",
                 "false",
                 "Start a new cluster that has this member's data and no other members.");
         bool("unsafe-no-fsync", "false", "Do not sync files. A crash can then lose data.");
-        group = Group.OTHER;
+        currentGroup = Group.OTHER;
         text("config-file", "", "Read all settings from this file. Other flags are ignored.");
         bool("version", "false", "Print the version and exit.");
     }
 
-    private void addOwn() {
-        group = Group.PLINTH;
+    private void addPlinthFlags() {
+        currentGroup = Group.PLINTH;
         add(
                 "compat-version",
                 new Choice(List.of(AUTO, "3.5", "3.6", "3.7")),
@@ -401,7 +413,7 @@ public final class FlagTable {
                 "true",
                 "After a start, use spare CPU time to get the code optimized, with calls to"
                         + " scratch members in memory.");
-        time(
+        duration(
                 "wait-for-warm-up",
                 "0s",
                 "Accept no clients for up to this time after a start, while this member warms up"
@@ -463,7 +475,7 @@ public final class FlagTable {
                 "false",
                 "If files are damaged, put them aside and rejoin the cluster, unless that could"
                         + " lose data.");
-        time(
+        duration(
                 "scrub-interval",
                 "24h0m0s",
                 "With auto-repair or autopilot: how often to check all files for damage; 0 turns this off.");
@@ -476,7 +488,7 @@ public final class FlagTable {
                 "false",
                 "Repair, defragment, warn before the quota, lift NOSPACE and place the leader."
                         + " Includes auto-repair.");
-        time(
+        duration(
                 "autopilot-interval",
                 "1s",
                 "With autopilot: how often to look at the member. All its waiting times are"
@@ -514,16 +526,16 @@ public final class FlagTable {
                 ACTIVE);
     }
 
-    private void addBackup() {
-        group = Group.PLINTH;
+    private void addBackupFlags() {
+        currentGroup = Group.PLINTH;
         text(
                 "backup-url",
                 "",
                 "Back up every change to file:///DIRECTORY or s3://BUCKET/PREFIX. Give it to all members.");
         text("backup-key-file", "", "Encrypt the backup with the first key in this file.");
-        time("backup-interval", "1s", "How often to upload the changes.");
-        time("backup-copy-interval", "6h0m0s", "How often to make a full copy.");
-        time("backup-retention", "72h0m0s", "How far back the backup must reach.");
+        duration("backup-interval", "1s", "How often to upload the changes.");
+        duration("backup-copy-interval", "6h0m0s", "How often to make a full copy.");
+        duration("backup-retention", "72h0m0s", "How far back the backup must reach.");
         uint64(
                 "backup-retention-count",
                 "3",
@@ -555,29 +567,29 @@ public final class FlagTable {
                         "warning-unary-request-duration",
                         "watch-progress-notify-interval",
                         "max-learners")) {
-            GoFlag current = required(name);
-            hidden("experimental-" + name, current.type(), new Standing.Alias(name));
+            GoFlag current = existingFlag(name);
+            hidden("experimental-" + name, current.type(), new Status.Alias(name));
         }
-        gate("experimental-compact-hash-check-enabled", "CompactHashCheck");
-        gate("experimental-initial-corrupt-check", "InitialCorruptCheck");
-        gate("experimental-enable-lease-checkpoint", "LeaseCheckpoint");
-        gate("experimental-enable-lease-checkpoint-persist", "LeaseCheckpointPersist");
-        gate("experimental-stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag");
-        gate("experimental-txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer");
+        gateAlias("experimental-compact-hash-check-enabled", "CompactHashCheck");
+        gateAlias("experimental-initial-corrupt-check", "InitialCorruptCheck");
+        gateAlias("experimental-enable-lease-checkpoint", "LeaseCheckpoint");
+        gateAlias("experimental-enable-lease-checkpoint-persist", "LeaseCheckpointPersist");
+        gateAlias("experimental-stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag");
+        gateAlias("experimental-txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer");
     }
 
     /**
      * Adds the flags that etcd removed together with its V2 API. They are accepted, because many
      * setups still pass them with their default values.
      */
-    private void addV2() {
-        Standing noApi = new Standing.Inert("the v2 API is not served");
+    private void addV2Flags() {
+        Status noApi = new Status.Inert("the v2 API is not served");
         hidden("enable-v2", new Bool(), noApi);
         hidden("experimental-enable-v2v3", new Text(), noApi);
         // As in etcd, these two only matter to a member that has no write-ahead log yet.
         hidden("proxy", new Text(), ACTIVE);
         hidden("discovery", new Text(), ACTIVE);
-        Standing noProxy = new Standing.Inert("there is no v2 proxy or v2 discovery");
+        Status noProxy = new Status.Inert("there is no v2 proxy or v2 discovery");
         for (String name :
                 List.of(
                         "discovery-proxy",
@@ -590,7 +602,7 @@ public final class FlagTable {
         }
     }
 
-    private void addIgnored() {
+    private void addIgnoredFlags() {
         for (String name :
                 List.of(
                         "cluster-active-size",
@@ -608,11 +620,11 @@ public final class FlagTable {
                         "vv",
                         "test.coverprofile",
                         "test.outputdir")) {
-            hidden(name, new Text(), new Standing.Ignored());
+            hidden(name, new Text(), new Status.Ignored());
         }
     }
 
-    private GoFlag required(String name) {
+    private GoFlag existingFlag(String name) {
         GoFlag flag = flags.get(name);
         if (flag == null) {
             throw new IllegalStateException("no flag " + name);
@@ -621,13 +633,13 @@ public final class FlagTable {
     }
 
     /** Adds an old boolean flag that now sets a feature gate. */
-    private void gate(String name, String gate) {
-        hidden(name, new Bool(), new Standing.GateAlias(gate));
+    private void gateAlias(String name, String gate) {
+        hidden(name, new Bool(), new Status.GateAlias(gate));
     }
 
-    private void hidden(String name, FlagSyntax type, Standing standing) {
-        group = Group.HIDDEN;
-        add(name, type, /* defaultText= */ "", /* help= */ "", standing);
+    private void hidden(String name, FlagSyntax type, Status status) {
+        currentGroup = Group.HIDDEN;
+        add(name, type, /* defaultText= */ "", /* help= */ "", status);
     }
 
     private void text(String name, String defaultText, String help) {
@@ -639,15 +651,15 @@ public final class FlagTable {
     }
 
     private void int64(String name, String defaultText, String help) {
-        add(name, Whole.INT64, defaultText, help, ACTIVE);
+        add(name, WholeNumber.INT64, defaultText, help, ACTIVE);
     }
 
     private void uint64(String name, String defaultText, String help) {
-        add(name, Whole.UINT64, defaultText, help, ACTIVE);
+        add(name, WholeNumber.UINT64, defaultText, help, ACTIVE);
     }
 
-    private void time(String name, String defaultText, String help) {
-        add(name, new Time(), defaultText, help, ACTIVE);
+    private void duration(String name, String defaultText, String help) {
+        add(name, new Duration(), defaultText, help, ACTIVE);
     }
 
     private void urls(String name, String defaultText, String help) {
@@ -658,15 +670,14 @@ public final class FlagTable {
         add(name, new Words(), defaultText, help, ACTIVE);
     }
 
-    /** Adds a flag that is accepted but has no effect. {@code instead} tells the user why. */
+    /** Adds a flag that is accepted but has no effect. {@code reason} tells the user why. */
     private void inert(
-            String name, FlagSyntax type, String defaultText, String help, String instead) {
-        add(name, type, defaultText, help, new Standing.Inert(instead));
+            String name, FlagSyntax type, String defaultText, String help, String reason) {
+        add(name, type, defaultText, help, new Status.Inert(reason));
     }
 
-    private void add(
-            String name, FlagSyntax type, String defaultText, String help, Standing standing) {
-        GoFlag flag = new GoFlag(name, type, defaultText, group, help, standing);
+    private void add(String name, FlagSyntax type, String defaultText, String help, Status status) {
+        GoFlag flag = new GoFlag(name, type, defaultText, currentGroup, help, status);
         if (flags.put(name, flag) != null) {
             throw new IllegalStateException("flag given twice: " + name);
         }

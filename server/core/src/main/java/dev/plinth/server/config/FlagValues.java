@@ -22,13 +22,13 @@ public final class FlagValues {
      *
      * @param problem the rest of a sentence that begins with the key
      */
-    public record KeyNote(String key, int line, String problem) {}
+    public record KeyWarning(String key, int line, String problem) {}
 
     private final FlagTable table;
-    private final List<KeyNote> keyNotes = new ArrayList<>();
+    private final List<KeyWarning> keyWarnings = new ArrayList<>();
     private final boolean isFromFile;
     private final Map<String, String> given = new LinkedHashMap<>();
-    private final Map<String, String> gates = new LinkedHashMap<>();
+    private final Map<String, String> gatesFromOldFlags = new LinkedHashMap<>();
     private final Set<String> formerNames = new LinkedHashSet<>();
     private final Set<String> ignoredNames = new LinkedHashSet<>();
 
@@ -62,42 +62,40 @@ public final class FlagValues {
      */
     void set(GoFlag flag, String text) {
         GoFlag currentFlag =
-                flag.standing() instanceof GoFlag.Standing.Alias(String current)
-                        ? flag(current)
-                        : flag;
+                flag.status() instanceof GoFlag.Status.Alias(String current) ? flag(current) : flag;
         boolean isAuto = currentFlag.takesAuto() && text.equals(GoFlag.AUTO);
-        String typed = flag.isOwnDuration() ? GoDuration.withoutSpaces(text) : text;
-        String value = isAuto ? text : flag.type().check(typed);
-        switch (flag.standing()) {
-            case GoFlag.Standing.Ignored() -> ignoredNames.add(flag.name());
-            case GoFlag.Standing.Alias(String current) -> {
+        String cleanedText = flag.isPlinthDuration() ? GoDuration.withoutSpaces(text) : text;
+        String value = isAuto ? text : flag.type().normalize(cleanedText);
+        switch (flag.status()) {
+            case GoFlag.Status.Ignored() -> ignoredNames.add(flag.name());
+            case GoFlag.Status.Alias(String current) -> {
                 formerNames.add(flag.name());
                 given.put(current, value);
             }
-            case GoFlag.Standing.GateAlias(String gate) -> {
+            case GoFlag.Status.GateAlias(String gate) -> {
                 formerNames.add(flag.name());
-                gates.put(gate, value);
+                gatesFromOldFlags.put(gate, value);
             }
-            // This flag may be repeated, and its values add up. If the last value silently replaced
-            // the others, the operator would notice the missing limits only during a flood of
-            // calls.
-            case GoFlag.Standing.Active() when flag.name().equals("client-limits") ->
+            // --client-limits may be repeated, and its values are joined. If the last value
+            // silently replaced the others, the operator would notice the missing limits only
+            // during a flood of calls.
+            case GoFlag.Status.Active() when flag.name().equals("client-limits") ->
                     given.merge(flag.name(), value, (first, next) -> first + ";" + next);
-            case GoFlag.Standing.Active() -> given.put(flag.name(), value);
-            case GoFlag.Standing.Inert(String _) -> given.put(flag.name(), value);
+            case GoFlag.Status.Active() -> given.put(flag.name(), value);
+            case GoFlag.Status.Inert(String _) -> given.put(flag.name(), value);
         }
     }
 
     /**
-     * Whether the flag was given in any way. A setting must not depend on this, because typing a
-     * flag's default must equal leaving the flag out. If a setting needs to know whether the
-     * operator has chosen a value, give its flag the default {@code auto}.
+     * Whether the flag was given in any way. A setting must not depend on this, because passing a
+     * flag's default value must have the same effect as leaving the flag out. If a setting needs to
+     * know whether the operator has chosen a value, give its flag the default {@code auto}.
      */
     public boolean isGiven(String name) {
         return given.containsKey(flag(name).name());
     }
 
-    /** Whether the flag has its default value, typed or not. */
+    /** Whether the flag has its default value, given explicitly or not. */
     public boolean isDefault(String name) {
         return text(name).equals(flag(name).defaultText());
     }
@@ -108,13 +106,13 @@ public final class FlagValues {
     }
 
     /** Records a warning about a key of the config file. */
-    void note(String key, int line, String problem) {
-        keyNotes.add(new KeyNote(key, line, problem));
+    void addKeyWarning(String key, int line, String problem) {
+        keyWarnings.add(new KeyWarning(key, line, problem));
     }
 
     /** The keys of the config file that deserve a warning. */
-    public List<KeyNote> keyNotes() {
-        return keyNotes;
+    public List<KeyWarning> keyWarnings() {
+        return keyWarnings;
     }
 
     /** The old names, such as those with {@code experimental-}, under which flags were given. */
@@ -167,8 +165,8 @@ public final class FlagValues {
     }
 
     /** The value of a numeric flag, or the given number for {@code auto}. */
-    long numberOr(String name, long automatic) {
-        return isAuto(name) ? automatic : number(name);
+    long numberOr(String name, long valueForAuto) {
+        return isAuto(name) ? valueForAuto : number(name);
     }
 
     /** The file that a flag names; null if the flag is empty. */
@@ -209,7 +207,7 @@ public final class FlagValues {
     /** The feature gates, including those set by old flags. */
     public FeatureGates featureGates() {
         List<String> parts = new ArrayList<>();
-        gates.forEach((gate, value) -> parts.add(gate + "=" + value));
+        gatesFromOldFlags.forEach((gate, value) -> parts.add(gate + "=" + value));
         String gatesFlag = text("feature-gates");
         if (!gatesFlag.isEmpty()) {
             parts.add(gatesFlag);

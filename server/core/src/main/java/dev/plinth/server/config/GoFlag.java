@@ -6,22 +6,17 @@ package dev.plinth.server.config;
  * @param name the name without its leading dashes
  * @param type how to check its value
  * @param help the description in the help text
- * @param standing whether the flag is active, has no effect, or is an old name
+ * @param status whether the flag is active, has no effect, or is an old name
  */
 public record GoFlag(
-        String name,
-        FlagSyntax type,
-        String defaultText,
-        Group group,
-        String help,
-        Standing standing) {
+        String name, FlagSyntax type, String defaultText, Group group, String help, Status status) {
 
     /** The default of a flag whose value depends on the machine, the data or other flags. */
     public static final String AUTO = "auto";
 
     /** Creates an ordinary flag for a program whose help text has no groups. */
     public GoFlag(String name, FlagSyntax type, String defaultText, String help) {
-        this(name, type, defaultText, Group.OTHER, help, new Standing.Active());
+        this(name, type, defaultText, Group.OTHER, help, new Status.Active());
     }
 
     /** The groups in the help text, in this order. */
@@ -49,34 +44,33 @@ public record GoFlag(
     }
 
     /** Whether a flag has an effect of its own, has none, or stands for another setting. */
-    public sealed interface Standing {
+    public sealed interface Status {
         /** An ordinary flag, which has an effect. */
-        record Active() implements Standing {}
+        record Active() implements Status {}
 
         /**
-         * The flag is accepted but has no effect. The log says what happens instead.
+         * The flag is accepted but has no effect. The log says why.
          *
-         * @param instead a clause that says what happens instead, such as "the v2 API is not
-         *     served"
+         * @param reason a clause that says why, such as "the v2 API is not served"
          */
-        record Inert(String instead) implements Standing {}
+        record Inert(String reason) implements Status {}
 
         /** A very old flag that etcd ignores, whatever its value. The log says so. */
-        record Ignored() implements Standing {}
+        record Ignored() implements Status {}
 
         /**
          * An old name of another flag, which is accepted with a warning.
          *
          * @param current the new name
          */
-        record Alias(String current) implements Standing {}
+        record Alias(String current) implements Status {}
 
         /**
          * An old flag for what is now a feature gate, which is accepted with a warning.
          *
          * @param gate the gate that it controls
          */
-        record GateAlias(String gate) implements Standing {}
+        record GateAlias(String gate) implements Status {}
     }
 
     /** The name of the environment variable that sets this flag. */
@@ -93,8 +87,8 @@ public record GoFlag(
         return type instanceof FlagSyntax.Bool;
     }
 
-    /** Whether this is a duration that etcd does not have. */
-    boolean isOwnDuration() {
-        return group == Group.PLINTH && type instanceof FlagSyntax.Time;
+    /** Whether this is a duration flag that etcd does not have. */
+    boolean isPlinthDuration() {
+        return group == Group.PLINTH && type instanceof FlagSyntax.Duration;
     }
 }

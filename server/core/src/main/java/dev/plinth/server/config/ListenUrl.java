@@ -47,7 +47,10 @@ public record ListenUrl(
 
     /** The URLs as text, in the same order. A shared listener contributes both of its URLs. */
     public static List<String> texts(List<ListenUrl> urls) {
-        return urls.stream().flatMap(url -> url.served().stream()).map(ListenUrl::text).toList();
+        return urls.stream()
+                .flatMap(url -> url.servedUrls().stream())
+                .map(ListenUrl::text)
+                .toList();
     }
 
     /**
@@ -59,7 +62,7 @@ public record ListenUrl(
     }
 
     /** The one or two URLs that this URL's listener serves. */
-    public List<ListenUrl> served() {
+    public List<ListenUrl> servedUrls() {
         return plain == null ? List.of(this) : List.of(plain, this);
     }
 

@@ -55,11 +55,11 @@ public record LogRotation(
                     continue;
                 }
                 switch (entry.getKey().toLowerCase(java.util.Locale.ROOT)) {
-                    case "maxsize" -> megabytes = whole(value);
-                    case "maxage" -> days = whole(value);
-                    case "maxbackups" -> backups = whole(value);
-                    case "localtime" -> isLocal = truth(value);
-                    case "compress" -> isCompressed = truth(value);
+                    case "maxsize" -> megabytes = asLong(value);
+                    case "maxage" -> days = asLong(value);
+                    case "maxbackups" -> backups = asLong(value);
+                    case "localtime" -> isLocal = asBoolean(value);
+                    case "compress" -> isCompressed = asBoolean(value);
                     default -> {}
                 }
             }
@@ -74,14 +74,14 @@ public record LogRotation(
                 isCompressed);
     }
 
-    private static long whole(JsonElement value) {
+    private static long asLong(JsonElement value) {
         if (!value.isJsonPrimitive() || !value.getAsJsonPrimitive().isNumber()) {
             throw new IllegalStateException(value + " is not a number");
         }
         return Long.parseLong(value.getAsString());
     }
 
-    private static boolean truth(JsonElement value) {
+    private static boolean asBoolean(JsonElement value) {
         if (!value.isJsonPrimitive() || !value.getAsJsonPrimitive().isBoolean()) {
             throw new IllegalStateException(value + " is not true or false");
         }

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
  * The settings of a member's periodic tasks: automatic compaction, corruption checks and the
  * downgrade check.
  *
- * @param mode {@code --auto-compaction-mode}, as it was given
- * @param retention {@code --auto-compaction-retention}, as it was given
+ * @param compactionMode {@code --auto-compaction-mode}, as it was given
+ * @param compactionRetention {@code --auto-compaction-retention}, as it was given
  * @param keptNanos how long automatic compaction keeps history; 0 or less for no compaction by time
  * @param keptRevisions how many revisions automatic compaction keeps; 0 or less for no compaction
  *     by revision
@@ -17,8 +17,8 @@ import java.util.concurrent.TimeUnit;
  * @param downgradeCheckNanos time between checks whether a downgrade is complete
  */
 public record MaintenanceConfig(
-        String mode,
-        String retention,
+        String compactionMode,
+        String compactionRetention,
         long keptNanos,
         long keptRevisions,
         long corruptCheckNanos,
@@ -30,9 +30,10 @@ public record MaintenanceConfig(
         return new MaintenanceConfig(
                 mode,
                 retention,
-                mode.equals("periodic") ? kept(retention, TimeUnit.HOURS) : 0,
-                // As in etcd, each nanosecond of a duration counts as a revision.
-                mode.equals("revision") ? kept(retention, TimeUnit.NANOSECONDS) : 0,
+                mode.equals("periodic") ? parseRetention(retention, TimeUnit.HOURS) : 0,
+                // The retention is normally a bare number of revisions. If it is a duration, its
+                // nanoseconds are taken as that number, as in etcd.
+                mode.equals("revision") ? parseRetention(retention, TimeUnit.NANOSECONDS) : 0,
                 flags.nanos("corrupt-check-time"),
                 flags.nanos("compact-hash-check-time"),
                 flags.nanos("downgrade-check-time"));
@@ -42,7 +43,7 @@ public record MaintenanceConfig(
      * Converts the retention to nanoseconds. A bare number has the unit {@code unitOfNumber}, so
      * {@code NANOSECONDS} returns it unchanged.
      */
-    private static long kept(String retention, TimeUnit unitOfNumber) {
+    private static long parseRetention(String retention, TimeUnit unitOfNumber) {
         if (retention.isEmpty()) {
             return 0;
         }

@@ -15,10 +15,12 @@ import java.util.regex.Pattern;
 /**
  * Refuses paths that are not UTF-8. Java replaces the invalid bytes of arguments and variables with
  * U+FFFD, so such a path would name another file, and a member would start without its data.
+ *
+ * <p>This class also decodes and checks the percent escapes of paths in URLs.
  */
 public final class PathEncoding {
     /** The endings of the names of those flags whose values may contain paths. */
-    private static final List<String> ENDINGS =
+    private static final List<String> PATH_FLAG_SUFFIXES =
             List.of(
                     "-dir",
                     "-file",
@@ -36,7 +38,7 @@ public final class PathEncoding {
 
     /**
      * Decodes the percent escapes in a part of a URL. People write paths with and without escapes,
-     * so a % that begins no escape stays.
+     * so a % that does not begin an escape is left as it is.
      */
     public static String decode(String text) {
         return ESCAPES.matcher(text)
@@ -45,13 +47,14 @@ public final class PathEncoding {
 
     /** Whether the escapes in a part of a URL stand for valid UTF-8. */
     public static boolean hasValidEscapes(String text) {
-        // Decoding turns invalid bytes into U+FFFD, so first replace the intended ones.
+        // Decoding turns invalid bytes into U+FFFD. First replace each U+FFFD that the text really
+        // contains, so that it is not taken for an error.
         return !decode(text.replaceAll("(?i)\uFFFD|%EF%BF%BD", "-")).contains("\uFFFD");
     }
 
     static void checkEscapes(String flag, String path) throws ConfigException {
         if (!hasValidEscapes(path)) {
-            throw new ConfigException("--" + flag + ": " + FileErrors.notUtf8(path));
+            throw new ConfigException("--" + flag + ": " + FileErrors.explainNotUtf8(path));
         }
     }
 
@@ -60,7 +63,7 @@ public final class PathEncoding {
         for (String name : values.givenNames()) {
             // Without --data-dir, the member's name becomes a part of the directory's path.
             boolean isPath = name.equals("name") && values.text("data-dir").isEmpty();
-            for (String ending : ENDINGS) {
+            for (String ending : PATH_FLAG_SUFFIXES) {
                 isPath |= name.endsWith(ending);
             }
             if (isPath) {
@@ -72,7 +75,7 @@ public final class PathEncoding {
     /** Checks a path from the command line or the environment. */
     public static void check(String flag, String path) throws ConfigException {
         if (path.indexOf('\uFFFD') >= 0 && !wasTyped(path)) {
-            throw new ConfigException("--" + flag + ": " + FileErrors.notUtf8(path));
+            throw new ConfigException("--" + flag + ": " + FileErrors.explainNotUtf8(path));
         }
     }
 

@@ -8,8 +8,8 @@ package dev.plinth.server.config;
  * @param snapshotBytesPerSecond rate limit for sending a snapshot; 0 for none
  * @param isSnapshotRateFixed whether the operator has set that rate; if not, the main store sends
  *     faster as long as writes do not slow down
- * @param asksForAutoTls whether {@code --peer-auto-tls} is set, even if a given certificate
- *     overrules it
+ * @param asksForAutoTls whether {@code --peer-auto-tls} is set, even if an explicitly configured
+ *     certificate takes precedence
  */
 public record PeerPortConfig(
         long readTimeoutNanos,

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param peers the connections between members
  * @param tracing where traces go; null for nowhere
  * @param compat the highest etcd version to run as
- * @param isCompatFixed whether {@code --compat-version} names that version, so that the member runs
- *     as no other
+ * @param isCompatFixed whether {@code --compat-version} is set, so that the member runs only as the
+ *     version {@code compat}
  * @param flags the raw values, for warnings about how they were given, and for the warm-up's
  *     settings
  */
@@ -44,15 +44,15 @@ public record ServerConfig(
     }
 
     /**
-     * Returns the longest time after its start for which a member that is still warming up keeps
-     * clients away, so that they use a warm member.
+     * Returns how long a member that is still warming up may keep clients away after its start, so
+     * that they use another member.
      */
     public long warmUpWaitNanos() {
         return flags.nanos("wait-for-warm-up");
     }
 
     /** Returns these settings with other initial members and another cluster token. */
-    public ServerConfig withInitial(InitialCluster initial, String token) {
+    public ServerConfig withInitialCluster(InitialCluster initial, String token) {
         return with(initial, token, cluster.forceNewCluster());
     }
 
@@ -78,12 +78,13 @@ public record ServerConfig(
      * Returns the settings of a keyspace's replica on this member. The replica has no listeners and
      * no root password file, and its steward and backup are off.
      *
-     * @param place the replica's name and directories
-     * @param isForced whether the replica makes itself the only member of its raft group
+     * @param replicaIdentity the replica's name and directories
+     * @param forceNewCluster whether the replica makes itself the only member of its raft group
      */
-    public ServerConfig forKeyspace(Identity place, long quotaBytes, boolean isForced) {
+    public ServerConfig forKeyspace(
+            Identity replicaIdentity, long quotaBytes, boolean forceNewCluster) {
         return new ServerConfig(
-                place,
+                replicaIdentity,
                 Listeners.NONE,
                 new Cluster(
                         cluster.advertisePeer(),
@@ -94,21 +95,21 @@ public record ServerConfig(
                         // The cluster has checked each change of its members already.
                         /* isStrictReconfig= */ false,
                         /* learnersMax= */ Long.MAX_VALUE,
-                        isForced),
+                        forceNewCluster),
                 raft,
-                storage.with(quotaBytes, isForced && storage.allowsLostLog()),
+                storage.with(quotaBytes, forceNewCluster && storage.allowsLostLog()),
                 requests,
                 log,
                 clients,
                 peers,
                 new AuthConfig(
-                        auth.tokens(),
-                        auth.tokenNanos(),
+                        auth.tokenSpec(),
+                        auth.tokenTtlNanos(),
                         auth.bcryptCost(),
                         /* rootPasswordFile= */ null),
                 maintenance,
                 discovery,
-                steward.passive(),
+                steward.withoutAutomation(),
                 backup.off(),
                 tracing,
                 compat,
@@ -236,8 +237,9 @@ public record ServerConfig(
      * @param catchUpBytes maximum size of these entries; 0 for a fraction of the heap
      * @param catchesUpFromDisk whether older entries for slow followers come from the files
      * @param isOneRoundTrip whether followers learn of commits and confirm reads by themselves
-     * @param allowsSuspectSnapshots whether this member may send its snapshot to a voter that the
-     *     quorum needs, although the alarm CORRUPT suspects this member's keys
+     * @param allowsSuspectSnapshots whether this member may send its snapshot even if the alarm
+     *     CORRUPT says that its keys may be wrong. It then sends it only to a voter that is needed
+     *     for a quorum
      */
     public record Raft(
             long tickMillis,

@@ -5,13 +5,13 @@ import static dev.plinth.server.config.ConfigException.refuseIf;
 import java.util.List;
 
 /**
- * The settings of the steward, the controller in each member that repairs it, runs the autopilot
- * and follows a Kubernetes StatefulSet.
+ * The settings of the steward. That is the controller in each member that repairs members, runs the
+ * autopilot and follows a Kubernetes StatefulSet.
  *
  * @param repairsItself whether the member scrubs its files and replaces itself if they are damaged
  * @param isReplica whether it serves all calls as a learner, and is meant to stay one
  * @param isPod whether it runs as a pod of a StatefulSet ({@code --stateful-set})
- * @param intervalNanos the unit of the autopilot's waiting times
+ * @param autopilotIntervalNanos the unit of the autopilot's waiting times
  * @param leaderPriority the autopilot moves the leadership to the voter with the highest number
  * @param becomesVoter whether the autopilot promotes this member, if it is a learner that has
  *     caught up
@@ -24,7 +24,7 @@ public record StewardConfig(
         boolean isPod,
         boolean isReplica,
         boolean hasAutopilot,
-        long intervalNanos,
+        long autopilotIntervalNanos,
         long leaderPriority,
         boolean becomesVoter,
         long scrubIntervalNanos,
@@ -47,13 +47,13 @@ public record StewardConfig(
      * Returns these settings with repair, the autopilot and all other automatic actions switched
      * off.
      */
-    StewardConfig passive() {
+    StewardConfig withoutAutomation() {
         return new StewardConfig(
                 /* repairsItself= */ false,
                 /* isPod= */ false,
                 isReplica,
                 /* hasAutopilot= */ false,
-                intervalNanos,
+                autopilotIntervalNanos,
                 leaderPriority,
                 /* becomesVoter= */ false,
                 scrubIntervalNanos,
@@ -62,7 +62,7 @@ public record StewardConfig(
 
     void check(FlagValues flags) throws ConfigException {
         refuseIf(
-                intervalNanos < 10_000_000L || intervalNanos > 60_000_000_000L,
+                autopilotIntervalNanos < 10_000_000L || autopilotIntervalNanos > 60_000_000_000L,
                 "--autopilot-interval must be between 10ms and 1m");
         refuseIf(isReplica && becomesVoter, "--replica and --become-voter exclude each other");
         refuseIf(!hasAutopilot && leaderPriority != 0, "--leader-priority needs --autopilot");

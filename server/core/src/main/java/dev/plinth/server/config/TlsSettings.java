@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
  * @param dialCertificate certificate for connections that this member opens; null to use the
  *     listeners'
  * @param dialKey its key
- * @param authorities CAs for the other side's certificates, PEM; null for the system's
- * @param revoked revocation list, PEM or DER; null for none
+ * @param caFile CAs for the other side's certificates, PEM; null for the system's
+ * @param crlFile revocation list, PEM or DER; null for none
  * @param demandsCertificate whether listeners require a certificate from the other side
  * @param allowedNames accepted common names; empty for all
  * @param allowedHosts the certificate must contain one of these host names; empty for all
- * @param matchesAddress whether a certificate's names must match the sender's address
+ * @param checksAddress whether a certificate's names must match the sender's address
  * @param isForPeers whether the other side is a member, and so trusts the same CAs
- * @param isAutomatic whether to generate a certificate; then the other side's is not verified
+ * @param isAutoTls whether to generate a certificate; then the other side's is not verified
  * @param validYears validity of a generated certificate
  * @param minVersion lowest version, {@code TLS1.2} or {@code TLS1.3}; empty for the default
  * @param maxVersion highest version; empty for the default
@@ -30,14 +30,14 @@ public record TlsSettings(
         @Nullable Path key,
         @Nullable Path dialCertificate,
         @Nullable Path dialKey,
-        @Nullable Path authorities,
-        @Nullable Path revoked,
+        @Nullable Path caFile,
+        @Nullable Path crlFile,
         boolean demandsCertificate,
         List<String> allowedNames,
         List<String> allowedHosts,
-        boolean matchesAddress,
+        boolean checksAddress,
         boolean isForPeers,
-        boolean isAutomatic,
+        boolean isAutoTls,
         long validYears,
         String minVersion,
         String maxVersion,
@@ -63,9 +63,9 @@ public record TlsSettings(
                 flags.bool("client-cert-auth") || !flags.text("trusted-ca-file").isEmpty(),
                 /* allowedNames= */ List.of(),
                 flags.words("client-cert-allowed-hostname"),
-                /* matchesAddress= */ false,
+                /* checksAddress= */ false,
                 /* isForPeers= */ false,
-                isAutomatic(flags, /* prefix= */ ""),
+                isAutoTls(flags, /* prefix= */ ""),
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
                 flags.text("tls-max-version"),
@@ -77,29 +77,29 @@ public record TlsSettings(
      * so members that use them cannot require signed certificates from each other.
      */
     static TlsSettings ofPeers(FlagValues flags) {
-        boolean isAutomatic = isAutomatic(flags, "peer-");
+        boolean isAutoTls = isAutoTls(flags, "peer-");
         return new TlsSettings(
                 flags.path("peer-cert-file"),
                 flags.path("peer-key-file"),
                 flags.path("peer-client-cert-file"),
                 flags.path("peer-client-key-file"),
-                isAutomatic ? null : flags.path("peer-trusted-ca-file"),
+                isAutoTls ? null : flags.path("peer-trusted-ca-file"),
                 flags.path("peer-crl-file"),
-                !isAutomatic
+                !isAutoTls
                         && (flags.bool("peer-client-cert-auth")
                                 || !flags.text("peer-trusted-ca-file").isEmpty()),
                 flags.words("peer-cert-allowed-cn"),
                 flags.words("peer-cert-allowed-hostname"),
                 !flags.bool("peer-skip-client-san-verification"),
                 /* isForPeers= */ true,
-                isAutomatic,
+                isAutoTls,
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
                 flags.text("tls-max-version"),
                 flags.words("cipher-suites"));
     }
 
-    private static boolean isAutomatic(FlagValues flags, String prefix) {
+    private static boolean isAutoTls(FlagValues flags, String prefix) {
         return flags.bool(prefix + "auto-tls")
                 && flags.text(prefix + "cert-file").isEmpty()
                 && flags.text(prefix + "key-file").isEmpty();
@@ -110,33 +110,33 @@ public record TlsSettings(
     }
 
     /** Returns these settings with a generated certificate for the listeners. */
-    public TlsSettings withMade(Path madeCertificate, Path madeKey) {
-        return with(madeCertificate, madeKey, matchesAddress);
+    public TlsSettings withGeneratedCertificate(Path generatedCertificate, Path generatedKey) {
+        return with(generatedCertificate, generatedKey, checksAddress);
     }
 
     /**
      * Returns these settings for listeners that check a certificate's names against the client's
      * address, such as those for metrics.
      */
-    public TlsSettings matchingAddress() {
-        return with(certificate, key, /* matches= */ true);
+    public TlsSettings withAddressCheck() {
+        return with(certificate, key, /* newChecksAddress= */ true);
     }
 
     private TlsSettings with(
-            @Nullable Path ownCertificate, @Nullable Path ownKey, boolean matches) {
+            @Nullable Path newCertificate, @Nullable Path newKey, boolean newChecksAddress) {
         return new TlsSettings(
-                ownCertificate,
-                ownKey,
+                newCertificate,
+                newKey,
                 dialCertificate,
                 dialKey,
-                authorities,
-                revoked,
+                caFile,
+                crlFile,
                 demandsCertificate,
                 allowedNames,
                 allowedHosts,
-                matches,
+                newChecksAddress,
                 isForPeers,
-                isAutomatic,
+                isAutoTls,
                 validYears,
                 minVersion,
                 maxVersion,

@@ -7,11 +7,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address host and port of the collector; the connection is not encrypted
  * @param instanceId distinguishes the members; may be empty
- * @param sampledOfAMillion how many of a million calls get a trace, if their client has not decided
- *     that
+ * @param samplesPerMillion how many of a million calls get a trace. A client's own sampling
+ *     decision takes precedence
  */
 public record TracingConfig(
-        String address, String serviceName, String instanceId, long sampledOfAMillion) {
+        String address, String serviceName, String instanceId, long samplesPerMillion) {
     /** Reads the settings. Returns null if tracing is off. */
     static @Nullable TracingConfig of(FlagValues flags) {
         TracingConfig config =

@@ -43,10 +43,10 @@ final class YamlValues implements Schema {
 
     /** Returns the value of a scalar: null, or a Boolean, BigInteger, BigDecimal or String. */
     static @Nullable Object of(ScalarNode node) {
-        return node.getTag().equals(PLAIN) ? plain(node.getValue()) : node.getValue();
+        return node.getTag().equals(PLAIN) ? parseUnquoted(node.getValue()) : node.getValue();
     }
 
-    private static @Nullable Object plain(String text) {
+    private static @Nullable Object parseUnquoted(String text) {
         if (NULL.contains(text)) {
             return null;
         }
@@ -71,7 +71,7 @@ final class YamlValues implements Schema {
     }
 
     /** Converts a value to an integer if possible, including {@code 8e9}. */
-    static Optional<BigInteger> asWhole(Object value) {
+    static Optional<BigInteger> asInteger(Object value) {
         if (value instanceof BigInteger whole) {
             return Optional.of(whole);
         }

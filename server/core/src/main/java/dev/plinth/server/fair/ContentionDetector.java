@@ -10,16 +10,19 @@ import java.util.List;
  * <ul>
  *   <li>a keyspace or a user whose call arrives while calls of another one run or wait,
  *   <li>another keyspace that has clients on other members, and needs this member for its quorum,
- *   <li>a connection that asks for far less than another one of its user,
- *   <li>other members that write far less to a log than this member does ({@link SharedLog}), or
+ *   <li>a <i>light</i> connection, which has far less load than another connection of the same
+ *       user,
+ *   <li>other members that write far less to a log than this member does ({@link LogShareTracker}),
+ *       or
  *   <li>any future client, if large writes pile up.
  * </ul>
  *
- * <p>Guarded by the scheduler's lock, except for {@link #isOn}.
+ * <p>The <i>load</i> of a client is the total cost of its running and waiting jobs. Guarded by the
+ * scheduler's lock, except for {@link #isContended}.
  */
 final class ContentionDetector {
     /** Connections whose loads differ by less than this factor count as equal. */
-    private static final int UNEVEN = 4;
+    private static final int UNEVEN_LOAD_RATIO = 4;
 
     /**
      * If the jobs ahead of a call cost less than this, they delay it by hardly more than one sync.
@@ -27,16 +30,16 @@ final class ContentionDetector {
     private static final long HARMFUL_COST = 128 << 10;
 
     // The shortest and the longest time for which one observation switches the limits on.
-    private static final long NANOS_MIN = 1_000_000_000;
-    private static final long NANOS_MAX = 30_000_000_000L;
+    private static final long HOLD_NANOS_MIN = 1_000_000_000;
+    private static final long HOLD_NANOS_MAX = 30_000_000_000L;
 
     /** Whether the limits apply. */
-    private final TimedFlag on = new TimedFlag();
+    private final TimedFlag contended = new TimedFlag();
 
     /**
      * Counts how often the limits were switched on. It identifies the current period of contention.
      */
-    private long period;
+    private long contentionPeriod;
 
     // Why the limits are on in this period: the number of connections with far less load than
     // others of their user, and whether there is any other reason.
@@ -44,24 +47,23 @@ final class ContentionDetector {
     private boolean hasOtherReason;
 
     /** The keyspaces to which other members have written in the last second. */
-    private List<Flow> usedElsewhere = List.of();
+    private List<Flow> keyspacesUsedElsewhere = List.of();
 
-    private final TimedFlag shared = new TimedFlag();
-    private final TimedFlag backlog = new TimedFlag();
+    private final TimedFlag severalKeyspacesActive = new TimedFlag();
+    private final TimedFlag largeWriteBacklog = new TimedFlag();
     private final TimedFlag backlogVictim = new TimedFlag();
 
-    boolean isOn() {
-        return on.isSet();
+    boolean isContended() {
+        return contended.isSet();
     }
 
-    /** Whether several keyspaces are in use. */
-    boolean isShared() {
-        return shared.isSet();
+    boolean areSeveralKeyspacesActive() {
+        return severalKeyspacesActive.isSet();
     }
 
     /** Whether large writes pile up while a client that asks for little is active. */
     boolean hasBacklogVictim() {
-        return backlog.isSet() && backlogVictim.isSet();
+        return largeWriteBacklog.isSet() && backlogVictim.isSet();
     }
 
     /**
@@ -70,104 +72,106 @@ final class ContentionDetector {
      * @param allLoad the cost of all jobs that run or wait in the process
      */
     void observe(Flow connection, long cost, long allLoad, long now) {
-        Flow user = connection.above(Flow.USER);
-        // Loads drop to nothing whenever a batch ends. Their peaks tell what clients ask for.
-        // with() adds a value to a recent peak, and returns that peak.
-        long peak = connection.peak.with(connection.load + cost, now);
-        long heaviest = user.childPeak.with(peak, now);
+        Flow user = connection.ancestorAt(Flow.USER);
+        // Compare recent peaks, because a client's current load drops to 0 whenever a batch of its
+        // calls ends.
+        long peak = connection.peak.recordAndGetPeak(connection.load + cost, now);
+        long highestPeakOfUser = user.childPeak.recordAndGetPeak(peak, now);
         long othersLoad = user.load - connection.load;
         // The limits stay on long enough to cover this connection's next call.
-        long holdNanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
-        boolean isCountedAsLight = isOn() && connection.lightPeriod == period;
-        Flow keyspace = connection.above(Flow.KEYSPACE);
+        long holdNanos =
+                Math.clamp(2 * (now - connection.lastCallNanos), HOLD_NANOS_MIN, HOLD_NANOS_MAX);
+        boolean isCountedAsLight = isContended() && connection.lightPeriod == contentionPeriod;
+        Flow keyspace = connection.ancestorAt(Flow.KEYSPACE);
         if (allLoad > keyspace.load) {
-            shared.keepUntil(now + holdNanos);
+            severalKeyspacesActive.keepUntil(now + holdNanos);
         } else if (isAnotherUsedElsewhere(keyspace)) {
-            shared.keepUntil(now + NANOS_MIN);
+            severalKeyspacesActive.keepUntil(now + HOLD_NANOS_MIN);
         }
         if (peak < Costs.LARGE) {
-            protectBacklogVictim(holdNanos, now);
+            recordVictimIfBacklog(holdNanos, now);
         }
         if (allLoad > user.load) {
             // Jobs of another user or keyspace run or wait.
-            keepOn(holdNanos, now);
+            keepLimitsOn(holdNanos, now);
             hasOtherReason = true;
         } else if (isAnotherUsedElsewhere(keyspace)) {
-            keepOnForAbsentVictim(now);
-        } else if (othersLoad >= HARMFUL_COST && Math.min(heaviest, othersLoad) > UNEVEN * peak) {
-            // This connection is light: it asks for far less than another one of its user.
-            keepOn(holdNanos, now);
+            keepLimitsOnForAbsentVictim(now);
+        } else if (othersLoad >= HARMFUL_COST
+                && Math.min(highestPeakOfUser, othersLoad) > UNEVEN_LOAD_RATIO * peak) {
+            // This connection is light.
+            keepLimitsOn(holdNanos, now);
             if (!isCountedAsLight) {
-                connection.lightPeriod = period;
+                connection.lightPeriod = contentionPeriod;
                 connection.lightPeak = peak;
                 lightConnections++;
             }
         } else if (isCountedAsLight
                 && peak >= 2 * connection.lightPeak
-                && UNEVEN * peak >= heaviest) {
+                && UNEVEN_LOAD_RATIO * peak >= highestPeakOfUser) {
             // The connection seemed light only because it began its work a moment later than the
             // others. So it is no longer a reason for the limits.
             connection.lightPeriod = 0;
             lightConnections--;
             if (lightConnections == 0 && !hasOtherReason) {
-                on.clear();
+                contended.clear();
             }
         }
-        connection.lastNanos = now;
-        user.lastNanos = now;
+        connection.lastCallNanos = now;
+        user.lastCallNanos = now;
     }
 
-    private void protectBacklogVictim(long holdNanos, long now) {
-        if (backlog.isSet()) {
+    private void recordVictimIfBacklog(long holdNanos, long now) {
+        if (largeWriteBacklog.isSet()) {
             backlogVictim.keepUntil(now + holdNanos);
         }
     }
 
     /** Records the keyspaces to which other members have written lately. */
-    void usedElsewhere(List<Flow> keyspaces) {
-        usedElsewhere = keyspaces;
+    void setUsedElsewhere(List<Flow> keyspaces) {
+        keyspacesUsedElsewhere = keyspaces;
     }
 
     private boolean isAnotherUsedElsewhere(Flow keyspace) {
-        return usedElsewhere.size() > 1
-                || (usedElsewhere.size() == 1 && !usedElsewhere.getFirst().equals(keyspace));
+        return keyspacesUsedElsewhere.size() > 1
+                || (keyspacesUsedElsewhere.size() == 1
+                        && !keyspacesUsedElsewhere.getFirst().equals(keyspace));
     }
 
-    /** Call this when a large write finds no room. */
-    void largeWritesPileUp(long now) {
-        backlog.keepUntil(now + NANOS_MIN);
-        keepOnForAbsentVictim(now);
+    /** Call this when a large write does not fit into the concurrency limit. */
+    void onLargeWriteBacklog(long now) {
+        largeWriteBacklog.keepUntil(now + HOLD_NANOS_MIN);
+        keepLimitsOnForAbsentVictim(now);
     }
 
     /** Call this when other members write far less than this one. */
-    void crowdsOthers(long now) {
-        protectBacklogVictim(NANOS_MIN, now);
-        keepOnForAbsentVictim(now);
+    void onOtherMembersCrowdedOut(long now) {
+        recordVictimIfBacklog(HOLD_NANOS_MIN, now);
+        keepLimitsOnForAbsentVictim(now);
     }
 
     /**
      * Switches the limits on for a second, for a victim that has made no call here: it is on
      * another member, or has yet to come.
      */
-    private void keepOnForAbsentVictim(long now) {
-        keepOn(NANOS_MIN, now);
+    private void keepLimitsOnForAbsentVictim(long now) {
+        keepLimitsOn(HOLD_NANOS_MIN, now);
         hasOtherReason = true;
     }
 
-    private void keepOn(long holdNanos, long now) {
-        if (!isOn()) {
-            period++;
+    private void keepLimitsOn(long holdNanos, long now) {
+        if (!isContended()) {
+            contentionPeriod++;
             lightConnections = 0;
             hasOtherReason = false;
         }
-        on.keepUntil(now + holdNanos);
+        contended.keepUntil(now + holdNanos);
     }
 
-    /** Clears the flags whose time is over. */
-    void review(long now) {
-        shared.review(now);
-        backlog.review(now);
-        backlogVictim.review(now);
-        on.review(now);
+    void clearExpiredFlags(long now) {
+        severalKeyspacesActive.clearIfExpired(now);
+        largeWriteBacklog.clearIfExpired(now);
+        backlogVictim.clearIfExpired(now);
+        contended.clearIfExpired(now);
     }
 }

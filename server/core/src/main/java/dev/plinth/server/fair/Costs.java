@@ -12,7 +12,7 @@ public final class Costs {
      */
     public static final long CALL = 2048;
 
-    /** The cost of a call that an event loop serves itself. */
+    /** The cost of a short call, which is one that an event loop serves itself. */
     public static final long SHORT_CALL = 1024;
 
     /** The cost assumed for work whose size is not known beforehand. */
@@ -25,8 +25,8 @@ public final class Costs {
     static final long LARGE = 128 << 10;
 
     /**
-     * Short calls are too cheap for a job each. A connection's short calls share one job whenever
-     * their costs add up to this.
+     * Short calls are too cheap to be scheduled one by one. Whenever the costs of a connection's
+     * short calls add up to this, the scheduler gets one job for all of them.
      */
     static final long SHORT_CALL_BATCH = 64 << 10;
 

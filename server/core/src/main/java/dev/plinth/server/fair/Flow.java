@@ -19,16 +19,16 @@ public final class Flow {
 
     /**
      * The most connections that a user's flow keeps as children. Further connections get a flow and
-     * a share too, but only the caller keeps that flow.
+     * a share too, but the caller of {@link #connection} has the only reference to such a flow.
      */
     private static final int KNOWN_CONNECTIONS_MAX = 1024;
 
     /** How often the scheduler hears of a connection that makes only a few short calls. */
-    private static final long NOTICE_NANOS = 250_000_000;
+    private static final long REPORT_INTERVAL_NANOS = 250_000_000;
 
     /**
-     * In {@link #sample}, one job stands for the short writes of at most this time, and of at most
-     * {@link #SAMPLE_COST}.
+     * In {@link #sampleWrite}, one job stands for several small writes. The next job is due after
+     * this time, or when the skipped writes add up to {@link #SAMPLE_COST}.
      */
     private static final long SAMPLE_NANOS = 4_000_000;
 
@@ -39,7 +39,7 @@ public final class Flow {
     final @Nullable Flow parent;
     final Map<Object, Flow> children;
     private final Object key;
-    private volatile boolean isGone;
+    private volatile boolean isRemoved;
 
     // Guarded by the scheduler's lock.
     private final Map<Resource, FlowState> states = new EnumMap<>(Resource.class);
@@ -50,11 +50,11 @@ public final class Flow {
     /** For a user: the highest {@link #peak} among its connections. */
     final RecentPeak childPeak = new RecentPeak();
 
-    /** The cost that runs or waits, in all resources. */
+    /** The total cost of this flow's running and waiting jobs, over all resources. */
     long load;
 
     /** When its latest call came; before the first one, when it was created. */
-    long lastNanos;
+    long lastCallNanos;
 
     // For the ContentionDetector: the period in which this connection was last seen with far less
     // load than others of its user, and its peak at that time.
@@ -68,15 +68,15 @@ public final class Flow {
      * Compares this member's writes to the keyspace's log with those of other members. Null unless
      * this flow is a keyspace.
      */
-    @Nullable SharedLog log;
+    @Nullable LogShareTracker sharedLog;
 
     // The state of a connection's batching, read estimates and sampling. It has no lock, since a
     // lost update does no harm.
     private long batchCost;
     private final ReadCosts readCosts = new ReadCosts();
-    private long noticedNanos;
+    private long lastReportNanos;
     private long skippedCost;
-    private long sampledNanos;
+    private long lastSampleNanos;
 
     Flow(Scheduler scheduler, @Nullable Flow parent, Object key) {
         this.scheduler = scheduler;
@@ -84,11 +84,11 @@ public final class Flow {
         this.level = parent == null ? 0 : parent.level + 1;
         this.key = key;
         this.children = level == CONNECTION ? Map.of() : new ConcurrentHashMap<>();
-        this.lastNanos = scheduler.nowNanos();
+        this.lastCallNanos = scheduler.nowNanos();
         // Start in the past, so that the first short call is reported and the first write gets a
         // job.
-        this.noticedNanos = lastNanos - NOTICE_NANOS;
-        this.sampledNanos = noticedNanos;
+        this.lastReportNanos = lastCallNanos - REPORT_INTERVAL_NANOS;
+        this.lastSampleNanos = lastReportNanos;
     }
 
     /**
@@ -98,15 +98,15 @@ public final class Flow {
      * @param connection any object that identifies the connection
      */
     public Flow connection(String user, Object connection) {
-        Flow owner = children.computeIfAbsent(user, name -> new Flow(scheduler, this, name));
-        Flow known = owner.children.get(connection);
+        Flow userFlow = children.computeIfAbsent(user, name -> new Flow(scheduler, this, name));
+        Flow known = userFlow.children.get(connection);
         if (known != null) {
             return known;
         }
-        Flow created = new Flow(scheduler, owner, connection);
-        return owner.children.size() >= KNOWN_CONNECTIONS_MAX
+        Flow created = new Flow(scheduler, userFlow, connection);
+        return userFlow.children.size() >= KNOWN_CONNECTIONS_MAX
                 ? created
-                : owner.children.computeIfAbsent(connection, _ -> created);
+                : userFlow.children.computeIfAbsent(connection, _ -> created);
     }
 
     /** The name of a keyspace or a user. */
@@ -116,7 +116,7 @@ public final class Flow {
 
     /** The name of this connection's user. */
     public String user() {
-        return above(USER).name();
+        return ancestorAt(USER).name();
     }
 
     /**
@@ -124,27 +124,27 @@ public final class Flow {
      * user has not been removed for being idle.
      */
     public boolean isCurrentIn(Flow keyspace) {
-        return !above(USER).isGone && above(KEYSPACE).equals(keyspace);
+        return !ancestorAt(USER).isRemoved && ancestorAt(KEYSPACE).equals(keyspace);
     }
 
     /**
      * Returns this connection's flow, or a new flow for it if its user was removed for being idle.
      */
-    public Flow renewed() {
-        return above(USER).isGone ? above(KEYSPACE).connection(user(), key) : this;
+    public Flow recreateIfRemoved() {
+        return ancestorAt(USER).isRemoved ? ancestorAt(KEYSPACE).connection(user(), key) : this;
     }
 
     /** The ancestor at a level, such as {@link #USER}, or this flow if it is at that level. */
-    Flow above(int wanted) {
-        return level == wanted || parent == null ? this : parent.above(wanted);
+    Flow ancestorAt(int wantedLevel) {
+        return level == wantedLevel || parent == null ? this : parent.ancestorAt(wantedLevel);
     }
 
-    boolean isGone() {
-        return isGone;
+    boolean isRemoved() {
+        return isRemoved;
     }
 
     void remove() {
-        isGone = true;
+        isRemoved = true;
         if (parent != null) {
             parent.children.remove(key, this);
         }
@@ -160,9 +160,10 @@ public final class Flow {
     }
 
     /**
-     * Adds a short call to this connection's batch. Mostly returns 0. When the batch is full,
-     * returns its whole cost, and this call must then run a job of that cost on {@link
-     * Resource#SOCKETS}.
+     * Adds a short call, which an event loop serves itself, to this connection's batch.
+     *
+     * @return 0 until the batch is full, and then its whole cost. The caller must then run a job of
+     *     that cost on {@link Resource#SOCKETS}
      */
     public long addShortCall(long cost) {
         long owed = batchCost + cost;
@@ -172,9 +173,9 @@ public final class Flow {
         }
         batchCost = owed;
         long now = scheduler.nowNanos();
-        if (now - noticedNanos >= NOTICE_NANOS) {
-            noticedNanos = now;
-            scheduler.notice(this, cost, now);
+        if (now - lastReportNanos >= REPORT_INTERVAL_NANOS) {
+            lastReportNanos = now;
+            scheduler.observeShortCall(this, cost, now);
         }
         return 0;
     }
@@ -184,19 +185,19 @@ public final class Flow {
      * each write needs its own. Otherwise, jobs only show the load to the scheduler, so one job can
      * stand for the writes just before it.
      */
-    public long sample(long cost) {
+    public long sampleWrite(long cost) {
         if (scheduler.isContended()) {
             return cost;
         }
         long now = scheduler.nowNanos();
-        long elapsed = now - sampledNanos;
+        long elapsed = now - lastSampleNanos;
         long skipped = skippedCost + cost;
         if (elapsed < SAMPLE_NANOS && skipped < SAMPLE_COST) {
             skippedCost = skipped;
             return 0;
         }
         skippedCost = 0;
-        sampledNanos = now;
+        lastSampleNanos = now;
         // After a longer gap, the skipped writes are no longer part of the current load.
         return elapsed < 2 * SAMPLE_NANOS ? skipped : cost;
     }
@@ -210,15 +211,15 @@ public final class Flow {
     }
 
     /** What this connection's next long read will probably cost. */
-    public long readCost() {
-        return readCosts.next();
+    public long estimatedReadCost() {
+        return readCosts.estimateNext();
     }
 
     /**
      * Records the size of a long read's response and the time that the read took, for {@link
-     * #readCost}.
+     * #estimatedReadCost}.
      */
-    public void hasRead(long bytes, long nanos) {
+    public void recordRead(long bytes, long nanos) {
         readCosts.add(bytes, nanos, scheduler.isContended());
     }
 }

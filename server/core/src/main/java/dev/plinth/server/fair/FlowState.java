@@ -7,38 +7,39 @@ import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link Scheduler}'s record of the running and waiting jobs of one {@link Flow} on one {@link
- * Resource}. Its counts include the flows below it, so these states form the same tree as the
+ * Counts the running and waiting jobs of one {@link Flow} on one {@link Resource}, for the {@link
+ * Scheduler}. The counts include the flows below it, so these states form the same tree as the
  * flows: process, keyspaces, users, connections.
  *
- * <p>Siblings take turns by start-time fair queuing: each has a tag that grows by the cost of what
- * it starts, and they wait in a {@link FairQueue}. Tags grow only while some job waits. So a flow
- * does not pay later for what it used alone, and an idle flow earns no credit.
+ * <p>Siblings wait in a {@link FairQueue}, and take turns by start-time fair queuing. Each has a
+ * <em>tag</em>, a virtual time that grows by the cost of each job that it starts. Tags grow only
+ * while some job waits. So a flow does not pay later for what it used alone, and an idle flow earns
+ * no credit.
  *
  * <p>Guarded by the scheduler's lock. Call the methods that add, start or remove a job on a
  * connection's state. They pass the change up to the root.
  */
 final class FlowState implements Comparable<FlowState> {
     /**
-     * A tag may be ahead of its siblings' tags by at most this many times the concurrency limit or
-     * the job's cost, whichever is larger. That limits how long a flow waits for the others to
-     * catch up. Overtaking allows more ({@link FairQueue#lead}).
+     * Limits how far a tag may be ahead of its siblings' tags, and so how long its flow waits for
+     * them to catch up. The largest lead is this factor times the concurrency limit or the job's
+     * cost, whichever is larger. {@link FairQueue#overtakingLeadMax} may allow a larger lead.
      */
-    private static final int LEAD_MAX = 4;
+    private static final int TAG_LEAD_FACTOR_MAX = 4;
 
     /**
-     * A small write may bypass the queue only while its keyspace runs fewer writes than this. So
-     * many small writes together gain little from {@link #fitsBesideLargeWrites}.
+     * A small write may bypass the queue only while its keyspace runs fewer writes than this. A
+     * flood of small writes therefore gains little from {@link #fitsBesideLargeWrites}.
      */
     private static final int FEW_WRITES = 4;
 
     /**
-     * A keyspace may always run writes up to this total cost, however small its share is. They then
-     * share a sync and their messages, which cost far more than a small write. If each keyspace ran
-     * one write at a time, hundreds of keyspaces would complete the fewest calls just when the most
-     * are waiting.
+     * A keyspace may always run writes up to this total cost, however small its share is. These
+     * writes then share one sync and the same raft messages, which cost far more than a small write
+     * itself. Without this, hundreds of keyspaces would each run one write at a time, and the
+     * throughput would be lowest under the highest load.
      */
-    private static final long BATCH_COST = ConcurrencyLimit.COST_MIN / 2;
+    private static final long GUARANTEED_WRITE_COST = ConcurrencyLimit.COST_MIN / 2;
 
     final Flow flow;
     final @Nullable FlowState parent;
@@ -50,17 +51,17 @@ final class FlowState implements Comparable<FlowState> {
 
     // The pause that WriteThrottle imposes on a keyspace that floods the member with writes. Other
     // flows do not use these fields.
-    boolean isPausing;
+    boolean isPaused;
     long pauseBeginNanos;
     long pauseEndNanos;
 
     /** The cost of the keyspace's running writes when the pause began. */
-    long pausedCost;
+    long runningCostAtPause;
 
     /** The flow's virtual time. Among waiting siblings, the one with the lowest tag is next. */
     long tag;
 
-    /** The cost of its next job, while it is in its parent's queue. */
+    /** The cost of this flow's next job. Valid only while the flow is in its parent's queue. */
     long nextCost;
 
     private int busyChildren;
@@ -75,7 +76,7 @@ final class FlowState implements Comparable<FlowState> {
 
     // Both are null until something waits. Only a connection has jobs, and only the other flows
     // have waiting children.
-    private @Nullable FairQueue waitingChildren;
+    private @Nullable FairQueue childQueue;
     private @Nullable SequencedSet<Job> jobs;
 
     FlowState(Flow flow, @Nullable FlowState parent, Resource resource) {
@@ -112,21 +113,21 @@ final class FlowState implements Comparable<FlowState> {
         if (parent == null) {
             return limit.hasRoom(running, runningCost);
         }
-        double room = share() * limit.cost();
+        double room = share() * limit.allowedCost();
         if (flow.level != Flow.KEYSPACE) {
             return runningCost + cost <= room;
         }
         return runningCost < room
-                || (resource == Resource.WRITES && runningCost + cost <= BATCH_COST);
+                || (resource == Resource.WRITES && runningCost + cost <= GUARANTEED_WRITE_COST);
     }
 
     /**
-     * Whether a new job may start without queuing. That needs room in the share of this flow or of
-     * an ancestor, and no flow up to that one may have waiting jobs or be paused.
+     * Whether a new job may start without queuing. This goes up the tree until it finds a flow with
+     * room in its share. It fails at the first flow that has waiting jobs or is paused.
      */
     boolean canStartAtOnce(long cost, ConcurrencyLimit limit) {
         return waiting == 0
-                && !isPausing
+                && !isPaused
                 && (hasRoom(cost, limit) || (parent != null && parent.canStartAtOnce(cost, limit)));
     }
 
@@ -134,14 +135,14 @@ final class FlowState implements Comparable<FlowState> {
      * Whether a small write of an idle connection may start at once, because its keyspace is
      * running only a few much larger writes. With many connections, no share of the limit has room
      * for a small write. But it must not wait for a large write, whose client may be slow to send
-     * it. Writes of the same size never let each other pass, so a flood cannot escape its pause
-     * this way.
+     * it. This exception does not apply among writes of the same size, so a flood of them cannot
+     * use it to escape its keyspace's pause.
      */
     boolean fitsBesideLargeWrites(long cost) {
         if (resource != Resource.WRITES || cost >= Costs.LARGE || isBusy()) {
             return false;
         }
-        FlowState keyspace = flow.above(Flow.KEYSPACE).state(resource);
+        FlowState keyspace = flow.ancestorAt(Flow.KEYSPACE).state(resource);
         return keyspace.running < FEW_WRITES
                 && keyspace.runningCost >= Math.max(Costs.LARGE, FEW_WRITES * cost);
     }
@@ -150,54 +151,54 @@ final class FlowState implements Comparable<FlowState> {
      * Updates the counts of this flow and its ancestors. A flow enters its parent's queue with its
      * first waiting job, and leaves it with its last.
      *
-     * @param runs 1 if a job of this cost begins to run, -1 if it ends, otherwise 0
-     * @param waits 1 if a job begins to wait, -1 if it stops waiting, otherwise 0
+     * @param runningDelta 1 if a job of this cost begins to run, -1 if it ends, otherwise 0
+     * @param waitingDelta 1 if a job begins to wait, -1 if it stops waiting, otherwise 0
      */
-    private void updateCounts(int runs, int waits, long cost) {
+    private void updateCounts(int runningDelta, int waitingDelta, long cost) {
         boolean wasBusy = isBusy();
-        running += runs;
-        runningCost += runs * cost;
-        waiting += waits;
+        running += runningDelta;
+        runningCost += runningDelta * cost;
+        waiting += waitingDelta;
         if (parent == null) {
             return;
         }
         if (wasBusy != isBusy()) {
             parent.busyChildren += wasBusy ? -1 : 1;
         }
-        if (waits > 0 && waiting == 1) {
+        if (waitingDelta > 0 && waiting == 1) {
             tag = Math.max(tag, parent.childTagMin);
             parent.enqueueChild(this);
-        } else if (waits < 0 && waiting == 0) {
-            parent.waitingChildren().remove(this);
+        } else if (waitingDelta < 0 && waiting == 0) {
+            parent.childQueue().remove(this);
         }
-        parent.updateCounts(runs, waits, cost);
+        parent.updateCounts(runningDelta, waitingDelta, cost);
     }
 
-    private FairQueue waitingChildren() {
-        if (waitingChildren == null) {
-            waitingChildren = new FairQueue();
+    private FairQueue childQueue() {
+        if (childQueue == null) {
+            childQueue = new FairQueue();
         }
-        return waitingChildren;
+        return childQueue;
     }
 
     private void enqueueChild(FlowState child) {
         child.queueOrder = nextChildOrder++;
-        waitingChildren().add(child);
+        childQueue().add(child);
     }
 
-    void run(Job job) {
-        updateCounts(/* runs= */ 1, /* waits= */ 0, job.cost);
+    void addRunning(Job job) {
+        updateCounts(/* runningDelta= */ 1, /* waitingDelta= */ 0, job.cost);
     }
 
-    void finish(Job job) {
-        updateCounts(/* runs= */ -1, /* waits= */ 0, job.cost);
+    void removeRunning(Job job) {
+        updateCounts(/* runningDelta= */ -1, /* waitingDelta= */ 0, job.cost);
     }
 
     /**
      * Removes the running jobs of a closed keyspace from the process's counts. The keyspace must
      * have no waiting jobs.
      */
-    void writeOff() {
+    void forgetRunningJobs() {
         if (parent != null && isBusy()) {
             parent.running -= running;
             parent.runningCost -= runningCost;
@@ -213,14 +214,14 @@ final class FlowState implements Comparable<FlowState> {
         }
         jobs.add(job);
         job.isWaiting = true;
-        updateCounts(/* runs= */ 0, /* waits= */ 1, /* cost= */ 0);
+        updateCounts(/* runningDelta= */ 0, /* waitingDelta= */ 1, /* cost= */ 0);
         updateNextCost();
     }
 
     void dequeue(Job job) {
         Objects.requireNonNull(jobs).remove(job);
         job.isWaiting = false;
-        updateCounts(/* runs= */ 0, /* waits= */ -1, /* cost= */ 0);
+        updateCounts(/* runningDelta= */ 0, /* waitingDelta= */ -1, /* cost= */ 0);
         updateNextCost();
     }
 
@@ -228,11 +229,11 @@ final class FlowState implements Comparable<FlowState> {
         if (parent == null) {
             return;
         }
-        long cost = waiting > 0 ? next().cost : nextCost;
+        long cost = waiting > 0 ? nextJob().cost : nextCost;
         if (cost != nextCost) {
-            parent.waitingChildren().remove(this);
+            parent.childQueue().remove(this);
             nextCost = cost;
-            parent.waitingChildren().add(this);
+            parent.childQueue().add(this);
         }
         parent.updateNextCost();
     }
@@ -244,20 +245,23 @@ final class FlowState implements Comparable<FlowState> {
         if (parent == null) {
             return;
         }
-        FairQueue rivals = parent.waitingChildren();
-        long least = Math.max(parent.childTagMin, rivals.lowestTag(tag));
-        long lead = Math.max(rivals.lead(), LEAD_MAX * Math.max(cost, limit.cost()));
+        FairQueue siblings = parent.childQueue();
+        long lowestTag = Math.max(parent.childTagMin, siblings.lowestTag(tag));
+        long leadMax =
+                Math.max(
+                        siblings.overtakingLeadMax(),
+                        TAG_LEAD_FACTOR_MAX * Math.max(cost, limit.allowedCost()));
         // The minimum tag advances too. Otherwise, a series of new flows would hold the lowest tag
         // for ever, and starve the rest. It advances at half the pace of the tags, so a new flow
         // with a small job still goes before the large ones.
-        parent.childTagMin = least + cost / (2L * Math.max(1, parent.busyChildren));
+        parent.childTagMin = lowestTag + cost / (2L * Math.max(1, parent.busyChildren));
         if (waiting > 0) {
-            rivals.starts(this, cost);
-            rivals.remove(this);
-            tag = Math.min(tag, least + lead) + cost;
+            siblings.recordStart(this, cost);
+            siblings.remove(this);
+            tag = Math.min(tag, lowestTag + leadMax) + cost;
             parent.enqueueChild(this);
         } else {
-            tag = Math.clamp(tag, least, least + lead) + cost;
+            tag = Math.clamp(tag, lowestTag, lowestTag + leadMax) + cost;
         }
         parent.charge(cost, limit);
     }
@@ -266,8 +270,8 @@ final class FlowState implements Comparable<FlowState> {
      * The waiting job of this flow or those below it that should start next. At least one job must
      * be waiting.
      */
-    Job next() {
-        return jobs != null ? jobs.getFirst() : waitingChildren().first().next();
+    Job nextJob() {
+        return jobs != null ? jobs.getFirst() : childQueue().first().nextJob();
     }
 
     /** Adds the waiting jobs of this flow and those below it to {@code all}. */
@@ -275,15 +279,15 @@ final class FlowState implements Comparable<FlowState> {
         if (jobs != null) {
             all.addAll(jobs);
         }
-        waitingBelow().forEach(child -> child.collectWaiting(all));
+        listWaitingChildren().forEach(child -> child.collectWaiting(all));
     }
 
     /** The children that have waiting jobs. */
-    List<FlowState> waitingBelow() {
-        return waitingChildren == null ? List.of() : waitingChildren.all();
+    List<FlowState> listWaitingChildren() {
+        return childQueue == null ? List.of() : childQueue.all();
     }
 
-    int countWaitingBelow() {
-        return waitingChildren == null ? 0 : waitingChildren.size();
+    int countWaitingChildren() {
+        return childQueue == null ? 0 : childQueue.size();
     }
 }

@@ -4,7 +4,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A piece of work that asks the {@link Scheduler} for a <i>turn</i>, which is the permission to run
- * on a {@link Resource}. The objects that wait, such as a call's permit, extend this class, so that
+ * on a {@link Resource}. Turns are shared fairly among <i>flows</i>: keyspaces, users and
+ * connections. The objects that wait, such as a call's permit, extend this class, so that
  * scheduling them allocates nothing. A job whose turn has ended may ask for another one. Any thread
  * may call its methods.
  */
@@ -38,10 +39,12 @@ public abstract class Job {
     long sinceNanos;
 
     /**
-     * If the resource was almost idle when this job started, the cost of all running jobs then,
-     * including this one; otherwise 0. The {@link ConcurrencyLimit} measures its base on such jobs.
+     * A start is <i>light</i> if the resource is almost idle. After a light start, this is the
+     * total cost of the jobs that were running then, including this one. Otherwise it is 0. The
+     * {@link ConcurrencyLimit} learns from light starts how long a call takes with nothing ahead of
+     * it.
      */
-    long lightLoad;
+    long lightStartCost;
 
     // Its neighbours among the running writes.
     @Nullable Job older;
@@ -52,7 +55,8 @@ public abstract class Job {
      *
      * @param connection the flow of the connection on which the work has arrived
      * @param cost the estimated cost in the units of {@link Costs}; must be positive
-     * @param isExempt whether it skips the queue, which a few calls of each user may do at a time
+     * @param isExempt whether the job may skip the queue. Only a few calls of each user may do that
+     *     at a time
      */
     public final Outcome requestTurn(
             Flow connection, Resource resource, long cost, boolean isExempt) {

@@ -7,9 +7,9 @@ import org.jspecify.annotations.Nullable;
  * use on one member. It applies in each keyspace separately.
  *
  * @param keyspace a name, or {@link #EACH}
- * @param user a name, {@link #EACH} for a limit that each user has separately, or null for one that
- *     all users share
- * @param prefix what one of a call's keys must begin with; null for all calls
+ * @param user a user's name; or {@link #EACH} if each user has the limit separately; or null if all
+ *     users share it
+ * @param prefix a call matches if one of its keys begins with this; null matches all calls
  * @param callsPerSecond infinite for no limit
  * @param bytesPerSecond the bytes of requests and responses together; infinite for no limit
  */

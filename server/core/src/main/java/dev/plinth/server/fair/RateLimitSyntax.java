@@ -14,16 +14,17 @@ import java.util.regex.Pattern;
 /**
  * Reads limits such as {@code user=ci,calls=100,bytes=5MB; prefix=/registry/events/,calls=500}.
  *
- * <p>A limit says whom it concerns, and then how much they get. Commas or blanks separate its
- * fields. The next limit begins after a semicolon, or with the next {@code user}, {@code prefix} or
- * {@code keyspace}, since a list in a configuration file arrives with commas between its items.
+ * <p>A limit first names its subjects (user, prefix, keyspace), and then its amounts (calls,
+ * bytes). Commas or blanks separate these fields. A semicolon begins the next limit. So does a
+ * subject that follows an amount, because a list in a configuration file arrives with commas
+ * between its items.
  */
 public final class RateLimitSyntax {
     private static final String EXAMPLE = "such as user=ci,calls=100,bytes=5MB";
     private static final Set<String> SUBJECTS = Set.of("user", "prefix", "keyspace");
     private static final Set<String> AMOUNTS = Set.of("calls", "bytes");
 
-    private static final Pattern GAP = Pattern.compile("[\\s,;]*");
+    private static final Pattern SEPARATORS = Pattern.compile("[\\s,;]*");
 
     /**
      * Matches a value without quotes. A blank ends it, unless it stands between an amount and its
@@ -61,7 +62,7 @@ public final class RateLimitSyntax {
      */
     public static List<RateLimit> parse(String text) {
         RateLimitSyntax syntax = new RateLimitSyntax();
-        Matcher gap = GAP.matcher(text);
+        Matcher gap = SEPARATORS.matcher(text);
         Matcher field = FIELD.matcher(text);
         int at = 0;
         while (gap.region(at, text.length()).lookingAt() && gap.end() < text.length()) {
@@ -69,7 +70,7 @@ public final class RateLimitSyntax {
                 syntax.endLimit();
             }
             if (!field.region(gap.end(), text.length()).lookingAt()) {
-                throw mistake(text.substring(gap.end()), "expected NAME=VALUE, " + EXAMPLE);
+                throw syntaxError(text.substring(gap.end()), "expected NAME=VALUE, " + EXAMPLE);
             }
             syntax.add(field);
             at = field.end();
@@ -83,16 +84,17 @@ public final class RateLimitSyntax {
         String quoted = field.group(2) != null ? field.group(2) : field.group(3);
         String value = quoted != null ? quoted : field.group(4);
         if (!SUBJECTS.contains(name) && !AMOUNTS.contains(name)) {
-            throw mistake(field.group(), "the fields are user, prefix, keyspace, calls and bytes");
+            throw syntaxError(
+                    field.group(), "the fields are user, prefix, keyspace, calls and bytes");
         }
         if (value.isEmpty()) {
-            throw mistake(field.group(), "the value is missing");
+            throw syntaxError(field.group(), "the value is missing");
         }
         if (SUBJECTS.contains(name) && !amounts.isEmpty()) {
             endLimit();
         }
         if (subjects.containsKey(name) || amounts.containsKey(name)) {
-            throw mistake(field.group(), "this limit has " + name + " already");
+            throw syntaxError(field.group(), "this limit has " + name + " already");
         }
         fields.add(field.group());
         if (AMOUNTS.contains(name)) {
@@ -100,8 +102,10 @@ public final class RateLimitSyntax {
             return;
         }
         boolean isPrefix = name.equals("prefix");
+        // An unquoted * must be the whole name of a user or keyspace, where it means "each one".
         if (quoted == null && value.contains(RateLimit.EACH) && (isPrefix || value.length() > 1)) {
-            throw mistake(field.group(), "there are no patterns; quote a * that is meant as text");
+            throw syntaxError(
+                    field.group(), "there are no patterns; quote a * that is meant as text");
         }
         // Names of keyspaces are in lower case, however the operator typed them at their creation.
         subjects.put(name, name.equals("keyspace") ? value.toLowerCase(Locale.ROOT) : value);
@@ -113,13 +117,13 @@ public final class RateLimitSyntax {
                 || (!isBytes && parts.group(2) != null)
                 || (!isBytes && parts.group(4) != null)) {
             String example = isBytes ? "500kB or 10MiB" : "100 or 0.5";
-            throw mistake(field, "expected an amount per second, such as " + example);
+            throw syntaxError(field, "expected an amount per second, such as " + example);
         }
         int power = parts.group(2) == null ? 0 : "kmg".indexOf(parts.group(2)) + 1;
         double unit = Math.pow(parts.group(3) == null ? 1000 : 1024, power);
         double amount = Double.parseDouble(parts.group(1)) * unit;
         if (amount == 0) {
-            throw mistake(field, "the amount must be above 0; leave it out for no limit");
+            throw syntaxError(field, "the amount must be above 0; leave it out for no limit");
         }
         return amount;
     }
@@ -130,7 +134,7 @@ public final class RateLimitSyntax {
         }
         String text = String.join(",", fields);
         if (subjects.isEmpty() || amounts.isEmpty()) {
-            throw mistake(
+            throw syntaxError(
                     text,
                     "a limit has user, prefix or keyspace, and then calls or bytes, " + EXAMPLE);
         }
@@ -145,7 +149,8 @@ public final class RateLimitSyntax {
             if (other.keyspace().equals(limit.keyspace())
                     && Objects.equals(other.user(), limit.user())
                     && Objects.equals(other.prefix(), limit.prefix())) {
-                throw mistake(text, "there is such a limit already; one can have calls and bytes");
+                throw syntaxError(
+                        text, "there is such a limit already; one can have calls and bytes");
             }
         }
         limits.add(limit);
@@ -154,7 +159,7 @@ public final class RateLimitSyntax {
         fields.clear();
     }
 
-    private static IllegalArgumentException mistake(String text, String reason) {
+    private static IllegalArgumentException syntaxError(String text, String reason) {
         return new IllegalArgumentException(JsonStrings.quote(text) + ": " + reason);
     }
 }

@@ -33,25 +33,25 @@ public final class RateLimiter {
      * A token bucket for calls or for bytes. Instead of tokens, it stores the time at which
      * everything used so far is paid for at the allowed rate.
      */
-    private static final class Rate {
-        final double nanosEach;
-        long paidNanos;
+    private static final class TokenBucket {
+        final double nanosPerUnit;
+        long paidUntilNanos;
 
-        Rate(double perSecond, long nowNanos) {
-            nanosEach = SECOND / perSecond;
-            paidNanos = nowNanos - SECOND;
+        TokenBucket(double perSecond, long nowNanos) {
+            nanosPerUnit = SECOND / perSecond;
+            paidUntilNanos = nowNanos - SECOND;
         }
 
         void use(long amount, long nowNanos) {
             // A negative debt is credit, of which at most one second can be saved up.
-            double debt = Math.max(paidNanos - nowNanos, -SECOND) + amount * nanosEach;
-            paidNanos = nowNanos + (long) Math.min(debt, DEBT_NANOS_MAX);
+            double debt = Math.max(paidUntilNanos - nowNanos, -SECOND) + amount * nanosPerUnit;
+            paidUntilNanos = nowNanos + (long) Math.min(debt, DEBT_NANOS_MAX);
         }
     }
 
-    private record Bucket(Rate calls, Rate bytes) {
+    private record BucketPair(TokenBucket calls, TokenBucket bytes) {
         long debtNanos(long nowNanos) {
-            return Math.max(calls.paidNanos - nowNanos, bytes.paidNanos - nowNanos);
+            return Math.max(calls.paidUntilNanos - nowNanos, bytes.paidUntilNanos - nowNanos);
         }
     }
 
@@ -65,14 +65,14 @@ public final class RateLimiter {
     private final LongSupplier clock;
 
     // Guarded by this object's lock.
-    private final Map<BucketKey, Bucket> buckets = new HashMap<>();
+    private final Map<BucketKey, BucketPair> buckets = new HashMap<>();
 
     /** When there are this many buckets, the idle ones are removed. */
     private int sweepSize = FIRST_SWEEP_SIZE;
 
     /**
-     * Selects the limits of one keyspace: those that name it, and those for each keyspace unless it
-     * has its own for the same user and prefix.
+     * Selects the limits of one keyspace. These are the limits that name it, and the limits for all
+     * keyspaces ({@code *}). For the same user and prefix, a limit that names the keyspace wins.
      *
      * @param all the limits of all keyspaces
      * @param clock monotonic nanoseconds
@@ -82,7 +82,7 @@ public final class RateLimiter {
         all.stream().filter(limit -> limit.keyspace().equals(keyspace)).forEach(own::add);
         for (RateLimit limit : all) {
             if (limit.keyspace().equals(RateLimit.EACH)
-                    && !has(own, limit.user(), limit.prefix())) {
+                    && !containsLimitFor(own, limit.user(), limit.prefix())) {
                 own.add(limit);
             }
         }
@@ -90,7 +90,7 @@ public final class RateLimiter {
         this.clock = clock;
     }
 
-    private static boolean has(
+    private static boolean containsLimitFor(
             List<RateLimit> limits, @Nullable String user, @Nullable String prefix) {
         return limits.stream()
                 .anyMatch(one ->
@@ -105,19 +105,22 @@ public final class RateLimiter {
      * Returns the keys of the buckets that a call is charged to, one for each limit that applies to
      * it.
      *
-     * @param hasKeyBelow whether one of the call's keys begins with a prefix
+     * @param hasKeyWithPrefix whether one of the call's keys begins with a prefix
      */
-    public List<BucketKey> bucketKeys(String user, Predicate<String> hasKeyBelow) {
+    public List<BucketKey> bucketKeys(String user, Predicate<String> hasKeyWithPrefix) {
         List<BucketKey> bucketKeys = new ArrayList<>();
         for (RateLimit limit : limits) {
-            String whom = limit.user();
+            String limitUser = limit.user();
             String prefix = limit.prefix();
+            // A limit without a user is shared by all users. A limit for each user ("*") applies
+            // unless another one names this user for the same prefix.
             boolean concernsUser =
-                    whom == null
-                            || whom.equals(user)
-                            || (whom.equals(RateLimit.EACH) && !has(limits, user, prefix));
-            if (concernsUser && (prefix == null || hasKeyBelow.test(prefix))) {
-                bucketKeys.add(new BucketKey(limit, whom == null ? "" : user));
+                    limitUser == null
+                            || limitUser.equals(user)
+                            || (limitUser.equals(RateLimit.EACH)
+                                    && !containsLimitFor(limits, user, prefix));
+            if (concernsUser && (prefix == null || hasKeyWithPrefix.test(prefix))) {
+                bucketKeys.add(new BucketKey(limit, limitUser == null ? "" : user));
             }
         }
         return bucketKeys;
@@ -143,25 +146,24 @@ public final class RateLimiter {
         for (BucketKey bucketKey : bucketKeys) {
             bucket(bucketKey, now).calls().use(1, now);
         }
-        // The request's bytes count like those of a response.
-        sent(bucketKeys, bytes);
+        chargeBytes(bucketKeys, bytes);
         return waitNanos;
     }
 
-    /** Counts the bytes of a response. Later calls wait for them. */
-    public synchronized void sent(List<BucketKey> bucketKeys, long bytes) {
+    /** Counts the bytes of a request or a response. Later calls wait until these are paid for. */
+    public synchronized void chargeBytes(List<BucketKey> bucketKeys, long bytes) {
         long now = clock.getAsLong();
         for (BucketKey bucketKey : bucketKeys) {
             bucket(bucketKey, now).bytes().use(bytes, now);
         }
     }
 
-    private Bucket bucket(BucketKey bucketKey, long now) {
+    private BucketPair bucket(BucketKey bucketKey, long now) {
         return buckets.computeIfAbsent(
                 bucketKey,
                 _ ->
-                        new Bucket(
-                                new Rate(bucketKey.limit().callsPerSecond(), now),
-                                new Rate(bucketKey.limit().bytesPerSecond(), now)));
+                        new BucketPair(
+                                new TokenBucket(bucketKey.limit().callsPerSecond(), now),
+                                new TokenBucket(bucketKey.limit().bytesPerSecond(), now)));
     }
 }

@@ -1,8 +1,8 @@
 package dev.plinth.server.fair;
 
 /**
- * Tracks the highest value of the last quarter to half of a second, such as the peak load of a
- * {@link Flow}. Not thread-safe.
+ * Tracks the highest recent value, such as the peak load of a {@link Flow}. A value counts for
+ * about 0.25 to 0.5 s. Not thread-safe.
  */
 final class RecentPeak {
     /**
@@ -11,18 +11,17 @@ final class RecentPeak {
     private static final int PERIOD_BITS = 28;
 
     private long period = Long.MIN_VALUE;
-    private long current;
-    private long previous;
+    private long currentPeak;
+    private long previousPeak;
 
-    /** Adds a value, and returns the peak. */
-    long with(long value, long nowNanos) {
+    long recordAndGetPeak(long value, long nowNanos) {
         long nowPeriod = nowNanos >> PERIOD_BITS;
         if (nowPeriod > period) {
-            previous = nowPeriod == period + 1 ? current : 0;
-            current = 0;
+            previousPeak = nowPeriod == period + 1 ? currentPeak : 0;
+            currentPeak = 0;
             period = nowPeriod;
         }
-        current = Math.max(current, value);
-        return Math.max(current, previous);
+        currentPeak = Math.max(currentPeak, value);
+        return Math.max(currentPeak, previousPeak);
     }
 }

@@ -3,9 +3,9 @@ package dev.plinth.server.fair;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A list of the running write jobs, in the order of their start, in which the {@link Scheduler}
- * finds writes that have run for too long. The jobs are the links, so this allocates nothing.
- * Guarded by the scheduler's lock.
+ * Lists the running write jobs in the order of their start. The {@link Scheduler} uses it to find
+ * writes that have run for too long. The list is intrusive (each job points to its neighbours), so
+ * it allocates nothing. Guarded by the scheduler's lock.
  */
 final class RunningWrites {
     private @Nullable Job oldest;
@@ -49,7 +49,7 @@ final class RunningWrites {
         for (Job job = oldest; job != null; ) {
             Job next = job.newer;
             FlowState state = job.flowState;
-            if (state != null && state.flow.above(Flow.KEYSPACE).equals(keyspace)) {
+            if (state != null && state.flow.ancestorAt(Flow.KEYSPACE).equals(keyspace)) {
                 remove(job);
             }
             job = next;

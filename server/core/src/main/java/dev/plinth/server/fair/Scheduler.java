@@ -20,12 +20,12 @@ import java.util.function.LongSupplier;
  * <p>Everything behind the scheduler serves calls in their order of arrival. So the scheduler keeps
  * those later queues short, with a {@link ConcurrencyLimit} for each resource, and lets the rest
  * wait here in a fair order ({@link FlowState}). A flow that is within its share of the limit
- * starts at once even if the limit is full. So neither a flood nor calls that are stuck keep it
- * out.
+ * starts at once even if the limit is full. So neither a flood nor stuck calls can block such a
+ * flow.
  *
  * <p>The limits apply only while some client could be delayed by others ({@link
  * ContentionDetector}). Otherwise, everything starts at once, and only a sample of a busy
- * connection's writes become jobs ({@link Flow#sample}).
+ * connection's writes become jobs ({@link Flow#sampleWrite}).
  *
  * <p>Thread-safe. A job's callbacks never run with the lock held.
  */
@@ -40,62 +40,65 @@ public final class Scheduler {
     static final int EXEMPT_RUNNING_MAX = 4;
 
     /**
-     * This many writes may run however large they are, unless the limit is strict. One can then be
-     * copied while the other is synced.
+     * This many writes may run however large they are, so that one can be copied while the other is
+     * synced. A strict limit may allow fewer; see {@link #refreshedLimit}.
      */
     private static final int WRITES_MIN = 2;
 
     /** The flow of a user or a connection is removed after it has been idle for this long. */
     private static final long IDLE_NANOS = 60_000_000_000L;
 
-    /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
-    private static final long ARRIVAL_NANOS = 500_000_000;
+    /**
+     * A job may get its turn before its request has arrived. It loses the turn if the request takes
+     * longer than this.
+     */
+    private static final long ARRIVAL_TIMEOUT_NANOS = 500_000_000;
 
     private static final List<Resource> RESOURCES = List.of(Resource.values());
 
     /** A timer, with which the scheduler ends the pauses of the {@link WriteThrottle}. */
-    public interface Alarm {
+    public interface Timer {
         /** Runs a short task later. It is called with the lock held, and must not block. */
-        void after(long nanos, Runnable task);
+        void schedule(long nanos, Runnable task);
     }
 
     private final LongSupplier clock;
-    private final long patienceNanos;
+    private final long writeWaitNanosMax;
     private final Flow root;
     private final Map<Resource, ConcurrencyLimit> limits = new EnumMap<>(Resource.class);
 
     private final ContentionDetector contention = new ContentionDetector();
     private final WriteThrottle throttle;
-    private final RunningWrites writes = new RunningWrites();
-    private final QuickWrites quickWrites = new QuickWrites();
-    private long sweptNanos;
+    private final RunningWrites runningWrites = new RunningWrites();
+    private final QuickLogDetector quickWrites = new QuickLogDetector();
+    private long lastSweepNanos;
 
     /** The running jobs whose requests have yet to arrive. */
-    private final Set<Job> arriving = new LinkedHashSet<>();
+    private final Set<Job> awaitingRequest = new LinkedHashSet<>();
 
     /**
      * @param clock monotonic nanoseconds
      * @param machineLoad returns the fraction of the time that the processors were busy since the
      *     last call; negative if unknown
      * @param threads how many reads or computations can make progress at a time
-     * @param patienceNanos how long a write may wait
+     * @param writeWaitNanosMax how long a write may wait
      */
     public Scheduler(
             LongSupplier clock,
-            Alarm alarm,
+            Timer timer,
             DoubleSupplier machineLoad,
             int threads,
-            long patienceNanos) {
+            long writeWaitNanosMax) {
         this.clock = clock;
         this.throttle =
                 new WriteThrottle(
                         machineLoad,
-                        (keyspace, nanos) -> alarm.after(nanos, () -> resume(keyspace)));
-        this.patienceNanos = patienceNanos;
-        this.sweptNanos = clock.getAsLong();
+                        (keyspace, nanos) -> timer.schedule(nanos, () -> resume(keyspace)));
+        this.writeWaitNanosMax = writeWaitNanosMax;
+        this.lastSweepNanos = clock.getAsLong();
         for (Resource resource : RESOURCES) {
             int callsMin = resource == Resource.WRITES ? WRITES_MIN : Math.max(2, threads);
-            limits.put(resource, new ConcurrencyLimit(callsMin, sweptNanos));
+            limits.put(resource, new ConcurrencyLimit(callsMin, lastSweepNanos));
         }
         this.root = new Flow(this, /* parent= */ null, /* key= */ "");
     }
@@ -104,12 +107,13 @@ public final class Scheduler {
      * Returns a resource's limit, after updating whether that limit is strict. A strict limit aims
      * at a shorter delay, and so may let only one large write run at a time.
      */
-    private ConcurrencyLimit limitOf(Resource resource) {
+    private ConcurrencyLimit refreshedLimit(Resource resource) {
         ConcurrencyLimit limit = Objects.requireNonNull(limits.get(resource));
-        boolean limitsLargeWrites = contention.hasBacklogVictim() && quickWrites.areSeen();
+        // A backlog victim is a client that asks for little while large writes pile up.
+        boolean limitsLargeWrites = contention.hasBacklogVictim() && quickWrites.isLogQuick();
         limit.isStrict =
                 resource == Resource.WRITES
-                        && (contention.isShared() || limitsLargeWrites)
+                        && (contention.areSeveralKeyspacesActive() || limitsLargeWrites)
                         && throttle.isMachineBusy();
         return limit;
     }
@@ -124,9 +128,9 @@ public final class Scheduler {
      * @param othersCost returns the total cost of what other members have written to its log; must
      *     be quick
      */
-    public synchronized Flow open(String name, LongSupplier othersCost) {
+    public synchronized Flow openKeyspace(String name, LongSupplier othersCost) {
         Flow keyspace = new Flow(this, root, name);
-        keyspace.log = new SharedLog(othersCost, nowNanos());
+        keyspace.sharedLog = new LogShareTracker(othersCost, nowNanos());
         root.children.put(name, keyspace);
         return keyspace;
     }
@@ -135,19 +139,19 @@ public final class Scheduler {
      * Removes a keyspace, and drops its waiting jobs. Later jobs are refused. Its running jobs no
      * longer count, because the threads that would end them may have stopped.
      */
-    public void close(Flow keyspace) {
+    public void closeKeyspace(Flow keyspace) {
         long now = nowNanos();
         List<Job> dropped = new ArrayList<>();
         List<Job> started = new ArrayList<>();
         synchronized (this) {
             RESOURCES.forEach(resource -> keyspace.state(resource).collectWaiting(dropped));
-            dropped.forEach(this::takeOut);
-            writes.removeAllOf(keyspace);
+            dropped.forEach(this::removeJob);
+            runningWrites.removeAllOf(keyspace);
             keyspace.remove();
             root.load -= keyspace.load;
             keyspace.load = 0;
             for (Resource resource : RESOURCES) {
-                keyspace.state(resource).writeOff();
+                keyspace.state(resource).forgetRunningJobs();
                 startWaiting(root.state(resource), started, now);
             }
         }
@@ -157,7 +161,7 @@ public final class Scheduler {
 
     /** Whether jobs may have to wait. */
     public boolean isContended() {
-        return contention.isOn();
+        return contention.isContended();
     }
 
     /** Starts, queues or refuses a job; see {@link Job#requestTurn}. */
@@ -170,17 +174,18 @@ public final class Scheduler {
             }
             contention.observe(connection, cost, root.load, now);
             FlowState state = connection.state(resource);
-            FlowState all = root.state(resource);
-            ConcurrencyLimit limit = limitOf(resource);
-            lookForBacklog(resource, cost, now);
+            FlowState rootState = root.state(resource);
+            ConcurrencyLimit limit = refreshedLimit(resource);
+            detectBacklog(resource, cost, now);
             boolean skipsQueue =
-                    isExempt && connection.above(Flow.USER).exemptRunning < EXEMPT_RUNNING_MAX;
+                    isExempt && connection.ancestorAt(Flow.USER).exemptRunning < EXEMPT_RUNNING_MAX;
             boolean starts =
                     skipsQueue
-                            || (!contention.isOn() && all.waiting == 0)
+                            || (!contention.isContended() && rootState.waiting == 0)
                             || state.canStartAtOnce(cost, limit)
                             || state.fitsBesideLargeWrites(cost);
-            if (connection.above(Flow.KEYSPACE).isGone() || (!starts && isFull(state, all))) {
+            if (connection.ancestorAt(Flow.KEYSPACE).isRemoved()
+                    || (!starts && isQueueFullFor(state, rootState))) {
                 return Job.Outcome.REFUSED;
             }
             job.flowState = state;
@@ -193,17 +198,17 @@ public final class Scheduler {
             }
             job.sinceNanos = now;
             state.enqueue(job);
-            limit.heldBack();
+            limit.recordWaitingJob();
             return Job.Outcome.QUEUED;
         }
     }
 
     /** Tells the contention detector if a large write finds no room in the limit. */
-    private void lookForBacklog(Resource resource, long cost, long now) {
+    private void detectBacklog(Resource resource, long cost, long now) {
         if (resource == Resource.WRITES
                 && cost >= Costs.LARGE
-                && !root.state(resource).hasRoom(cost, limitOf(resource))) {
-            contention.largeWritesPileUp(now);
+                && !root.state(resource).hasRoom(cost, refreshedLimit(resource))) {
+            contention.onLargeWriteBacklog(now);
         }
     }
 
@@ -211,10 +216,10 @@ public final class Scheduler {
      * Whether a job must be refused, because the queue is full and its flow has more than its share
      * of it.
      */
-    private static boolean isFull(FlowState state, FlowState all) {
+    private static boolean isQueueFullFor(FlowState state, FlowState rootState) {
         // A watch stream has one job at most, and its events cannot be refused.
         return state.resource != Resource.DELIVERIES
-                && all.waiting >= WAITING_MAX
+                && rootState.waiting >= WAITING_MAX
                 && state.waiting + 1 > state.share() * WAITING_MAX;
     }
 
@@ -223,50 +228,55 @@ public final class Scheduler {
             flow.load += sign * job.cost;
         }
         if (job.isExempt) {
-            connection.above(Flow.USER).exemptRunning += sign;
+            connection.ancestorAt(Flow.USER).exemptRunning += sign;
         }
     }
 
-    /** Shows the contention detector a short call that runs without a job. */
-    synchronized void notice(Flow connection, long cost, long nowNanos) {
+    /** Tells the contention detector about a short call that runs without a job. */
+    synchronized void observeShortCall(Flow connection, long cost, long nowNanos) {
         contention.observe(connection, cost, root.load, nowNanos);
     }
 
     private void start(Job job, long now) {
         FlowState state = Objects.requireNonNull(job.flowState);
-        FlowState all = root.state(state.resource);
-        ConcurrencyLimit limit = limitOf(state.resource);
-        if (all.waiting > 0) {
+        FlowState rootState = root.state(state.resource);
+        ConcurrencyLimit limit = refreshedLimit(state.resource);
+        if (rootState.waiting > 0) {
             state.charge(job.cost, limit);
         }
-        // A light job starts on an almost idle resource, so its duration shows the limit how long a
-        // call takes with nothing ahead of it.
+        // A job is "light" if it starts on an almost idle resource. From its duration, the
+        // ConcurrencyLimit learns how long a call takes with nothing ahead of it.
         boolean isLight =
-                all.runningCost < ConcurrencyLimit.COST_MIN || all.running < limit.callsMin;
-        state.run(job);
+                rootState.runningCost < ConcurrencyLimit.COST_MIN
+                        || rootState.running < limit.callsMin;
+        state.addRunning(job);
         if (job.isWaiting) {
             state.dequeue(job);
         }
         if (job.isRequestPending) {
-            arriving.add(job);
+            awaitingRequest.add(job);
         } else if (state.resource == Resource.WRITES) {
-            writes.add(job);
+            runningWrites.add(job);
         }
         job.sinceNanos = now;
-        job.lightLoad = isLight ? all.runningCost : 0;
+        job.lightStartCost = isLight ? rootState.runningCost : 0;
     }
 
+    /**
+     * See {@link Job#tryKeepTurn}. A job whose real cost is more than twice its estimate loses its
+     * turn.
+     */
     boolean tryKeepTurn(Job job, long realCost) {
         long now = nowNanos();
         synchronized (this) {
             if (job.flowState != null && !job.isWaiting && realCost <= 2 * job.cost) {
-                endArrival(job);
+                clearRequestPending(job);
                 job.sinceNanos = now;
                 if (job.flowState.resource == Resource.WRITES
-                        && !job.flowState.flow.above(Flow.KEYSPACE).isGone()) {
+                        && !job.flowState.flow.ancestorAt(Flow.KEYSPACE).isRemoved()) {
                     // Put the job at the end of the list, which is ordered by start time.
-                    writes.remove(job);
-                    writes.add(job);
+                    runningWrites.remove(job);
+                    runningWrites.add(job);
                 }
                 return true;
             }
@@ -275,10 +285,10 @@ public final class Scheduler {
         return false;
     }
 
-    private void endArrival(Job job) {
+    private void clearRequestPending(Job job) {
         if (job.isRequestPending) {
             job.isRequestPending = false;
-            arriving.remove(job);
+            awaitingRequest.remove(job);
         }
     }
 
@@ -290,19 +300,21 @@ public final class Scheduler {
             if (state == null) {
                 return;
             }
-            FlowState all = root.state(state.resource);
-            boolean hasRun = !job.isWaiting && !job.isExempt;
-            // A write that was refused or given up has gone through the log all the same.
-            if (hasRun && !job.isRequestPending && state.resource == Resource.WRITES) {
-                FlowState keyspace = state.flow.above(Flow.KEYSPACE).state(Resource.WRITES);
-                throttle.wrote(keyspace, job, limitOf(Resource.WRITES), contention, now);
+            FlowState rootState = root.state(state.resource);
+            boolean ranUnderLimit = !job.isWaiting && !job.isExempt;
+            // Tell the throttle even if the write is not measured: a write that was refused or
+            // given up has still gone through the log.
+            if (ranUnderLimit && !job.isRequestPending && state.resource == Resource.WRITES) {
+                FlowState keyspace = state.flow.ancestorAt(Flow.KEYSPACE).state(Resource.WRITES);
+                throttle.pauseIfFlooding(
+                        keyspace, job, refreshedLimit(Resource.WRITES), contention, now);
             }
-            if (hasRun && isMeasured) {
-                measure(job, state, /* hasWaiters= */ all.waiting > 0, now);
+            if (ranUnderLimit && isMeasured) {
+                measure(job, state, /* hasWaiters= */ rootState.waiting > 0, now);
             }
-            takeOut(job);
-            contention.review(now);
-            if (all.waiting == 0) {
+            removeJob(job);
+            contention.clearExpiredFlags(now);
+            if (rootState.waiting == 0) {
                 return;
             }
             started = new ArrayList<>();
@@ -319,60 +331,62 @@ public final class Scheduler {
      * effect is that more writes run at a time.
      */
     private void forgetLostWrites(List<Job> started, long now) {
-        long lostNanos = limitOf(Resource.WRITES).lostNanos();
-        for (Job oldest = writes.oldest();
+        long lostNanos = refreshedLimit(Resource.WRITES).lostAfterNanos();
+        for (Job oldest = runningWrites.oldest();
                 oldest != null
                         && now - oldest.sinceNanos >= lostNanos
                         && root.state(Resource.WRITES).waiting > 0;
-                oldest = writes.oldest()) {
+                oldest = runningWrites.oldest()) {
             FlowState state = Objects.requireNonNull(oldest.flowState);
-            takeOut(oldest);
+            removeJob(oldest);
             startWaiting(state, started, now);
         }
     }
 
     private void measure(Job job, FlowState state, boolean hasWaiters, long now) {
-        ConcurrencyLimit limit = limitOf(state.resource);
+        ConcurrencyLimit limit = refreshedLimit(state.resource);
         if (state.resource == Resource.WRITES) {
-            SharedLog log = Objects.requireNonNull(state.flow.above(Flow.KEYSPACE).log);
-            limit.othersWrote(log.wrote(job.cost));
-            limit.wrote(job, /* endsAlone= */ root.state(Resource.WRITES).running == 1, now);
-            quickWrites.wrote(job, now);
-            if (log.crowdsOthers(now)) {
-                contention.crowdsOthers(now);
+            LogShareTracker log =
+                    Objects.requireNonNull(state.flow.ancestorAt(Flow.KEYSPACE).sharedLog);
+            limit.addOthersCost(log.recordOwnWrite(job.cost));
+            limit.updateQuickestWrite(
+                    job, /* endsAlone= */ root.state(Resource.WRITES).running == 1, now);
+            quickWrites.recordWrite(job, now);
+            if (log.endPeriodAndCheckCrowding(now)) {
+                contention.onOtherMembersCrowdedOut(now);
             }
         }
-        limit.done(job, hasWaiters, now);
+        limit.recordFinishedJob(job, hasWaiters, now);
     }
 
-    /** Starts a keyspace's waiting writes if its pause is over. The alarm calls this. */
+    /** Starts a keyspace's waiting writes if its pause is over. The timer calls this. */
     private void resume(FlowState keyspace) {
         long now = nowNanos();
         List<Job> started = new ArrayList<>();
         synchronized (this) {
-            if (throttle.ends(keyspace, now)) {
+            if (throttle.tryEndPause(keyspace, now)) {
                 startWaiting(keyspace, started, now);
             }
             if (started.size() > 1 && keyspace.runningCost > 2 * ConcurrencyLimit.COST_MIN) {
                 // The first of these writes have started on an idle resource, but share a sync with
                 // the rest. Measuring them as light calls would overestimate the time that a single
                 // write takes.
-                started.forEach(job -> job.lightLoad = 0);
+                started.forEach(job -> job.lightStartCost = 0);
             }
         }
         started.forEach(Job::started);
     }
 
     /** Removes a running or waiting job from all counts and queues. */
-    private void takeOut(Job job) {
+    private void removeJob(Job job) {
         FlowState state = Objects.requireNonNull(job.flowState);
-        endArrival(job);
-        writes.remove(job);
-        if (!state.flow.above(Flow.KEYSPACE).isGone()) {
+        clearRequestPending(job);
+        runningWrites.remove(job);
+        if (!state.flow.ancestorAt(Flow.KEYSPACE).isRemoved()) {
             if (job.isWaiting) {
                 state.dequeue(job);
             } else {
-                state.finish(job);
+                state.removeRunning(job);
             }
             addLoad(state.flow, job, /* sign= */ -1);
         }
@@ -380,21 +394,22 @@ public final class Scheduler {
     }
 
     /**
-     * Starts waiting jobs while the ancestors of a flow, or the flow itself, have room, and adds
-     * them to {@code started}. Afterwards, a keyspace that still has waiting jobs also has a
-     * running job or a pause, at whose end this method runs again.
+     * Starts waiting jobs as long as there is room: first within each ancestor of the flow, from
+     * the root down, and then within the flow itself. Adds them to {@code started}. If a keyspace
+     * still has waiting jobs afterwards, it also has a running job or a pause. This method runs
+     * again when that ends.
      */
     private void startWaiting(FlowState state, List<Job> started, long now) {
         if (state.parent != null) {
             startWaiting(state.parent, started, now);
         }
-        ConcurrencyLimit limit = limitOf(state.resource);
+        ConcurrencyLimit limit = refreshedLimit(state.resource);
         while (state.waiting > 0) {
-            Job next = state.next();
-            lookForBacklog(state.resource, next.cost, now);
-            Flow keyspace = Objects.requireNonNull(next.flowState).flow.above(Flow.KEYSPACE);
-            if (keyspace.state(state.resource).isPausing
-                    || (contention.isOn() && !state.hasRoom(next.cost, limit))) {
+            Job next = state.nextJob();
+            detectBacklog(state.resource, next.cost, now);
+            Flow keyspace = Objects.requireNonNull(next.flowState).flow.ancestorAt(Flow.KEYSPACE);
+            if (keyspace.state(state.resource).isPaused
+                    || (contention.isContended() && !state.hasRoom(next.cost, limit))) {
                 return;
             }
             start(next, now);
@@ -408,33 +423,35 @@ public final class Scheduler {
      * waits for ever.
      */
     public void secondPassed() {
-        double load = throttle.readLoad();
+        double machineLoad = throttle.readLoad();
         long now = nowNanos();
         List<Job> late = new ArrayList<>();
         List<Job> started = new ArrayList<>();
         synchronized (this) {
-            for (Job job : List.copyOf(arriving)) {
-                if (now - job.sinceNanos >= ARRIVAL_NANOS) {
+            for (Job job : List.copyOf(awaitingRequest)) {
+                if (now - job.sinceNanos >= ARRIVAL_TIMEOUT_NANOS) {
                     FlowState state = Objects.requireNonNull(job.flowState);
-                    takeOut(job);
+                    removeJob(job);
                     startWaiting(state, started, now);
                 }
             }
+            // Collect all waiting writes. The removeIf() below keeps only those that have timed
+            // out.
             root.state(Resource.WRITES).collectWaiting(late);
             if (!late.isEmpty()) {
                 // Only writes can be stuck, if their log has no quorum. All other work ends soon.
-                limitOf(Resource.WRITES).raiseIfStuck(now);
+                refreshedLimit(Resource.WRITES).raiseIfStuck(now);
             }
-            late.removeIf(job -> now - job.sinceNanos < patienceNanos);
-            late.forEach(this::takeOut);
+            late.removeIf(job -> now - job.sinceNanos < writeWaitNanosMax);
+            late.forEach(this::removeJob);
             forgetLostWrites(started, now);
-            contention.review(now);
-            throttle.secondPassed(load, collectOthersWrites());
+            contention.clearExpiredFlags(now);
+            throttle.secondPassed(machineLoad, collectOthersWrites());
             for (Resource resource : RESOURCES) {
                 startWaiting(root.state(resource), started, now);
             }
-            if (now - sweptNanos >= IDLE_NANOS) {
-                sweptNanos = now;
+            if (now - lastSweepNanos >= IDLE_NANOS) {
+                lastSweepNanos = now;
                 root.children.values().forEach(keyspace -> forgetIdle(keyspace, now));
             }
         }
@@ -450,19 +467,19 @@ public final class Scheduler {
         List<Flow> used = new ArrayList<>();
         long total = 0;
         for (Flow keyspace : root.children.values()) {
-            long cost = Objects.requireNonNull(keyspace.log).takeOthersCost();
+            long cost = Objects.requireNonNull(keyspace.sharedLog).takeOthersCost();
             total += cost;
             if (cost != 0) {
                 used.add(keyspace);
             }
         }
-        contention.usedElsewhere(used);
+        contention.setUsedElsewhere(used);
         return total;
     }
 
     private static void forgetIdle(Flow parent, long now) {
         for (Flow child : parent.children.values()) {
-            if (child.load == 0 && now - child.lastNanos >= IDLE_NANOS) {
+            if (child.load == 0 && now - child.lastCallNanos >= IDLE_NANOS) {
                 child.remove();
             } else {
                 forgetIdle(child, now);
@@ -471,11 +488,11 @@ public final class Scheduler {
     }
 
     /** How many jobs wait, by the names of their keyspace and their user. */
-    public synchronized Map<List<String>, Integer> waiting() {
+    public synchronized Map<List<String>, Integer> waitingCounts() {
         Map<List<String>, Integer> counts = new HashMap<>();
         for (Resource resource : RESOURCES) {
-            for (FlowState keyspace : root.state(resource).waitingBelow()) {
-                for (FlowState user : keyspace.waitingBelow()) {
+            for (FlowState keyspace : root.state(resource).listWaitingChildren()) {
+                for (FlowState user : keyspace.listWaitingChildren()) {
                     List<String> names = List.of(keyspace.flow.name(), user.flow.name());
                     counts.merge(names, user.waiting, Integer::sum);
                 }

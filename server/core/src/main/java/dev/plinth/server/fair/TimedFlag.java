@@ -1,8 +1,8 @@
 package dev.plinth.server.fair;
 
 /**
- * A flag that is set until a given time. It does not clear itself: {@link #review} does that once
- * the time is over. Guarded by the scheduler's lock, except for {@link #isSet}.
+ * A flag that is set until a given time. It does not clear itself: the owner must call {@link
+ * #clearIfExpired}. Guarded by the scheduler's lock, except for {@link #isSet}.
  */
 final class TimedFlag {
     private volatile boolean isSet;
@@ -26,8 +26,7 @@ final class TimedFlag {
         isSet = false;
     }
 
-    /** Clears the flag if its time is over. */
-    void review(long now) {
+    void clearIfExpired(long now) {
         if (isSet && now - endNanos >= 0) {
             clear();
         }

@@ -18,35 +18,36 @@ import java.util.function.ObjLongConsumer;
  */
 final class WriteThrottle {
     /** The longest pause. It is far below the time for which a write may wait. */
-    private static final long NANOS_MAX = 250_000_000;
+    private static final long PAUSE_NANOS_MAX = 250_000_000;
 
     /**
-     * Limits {@link #otherMembers}, so that an unthrottled flood on other members does not starve
-     * this one.
+     * Limits {@link #othersToOwnRatio}, so that an unthrottled flood on other members does not
+     * starve this one.
      */
-    private static final int OTHER_MEMBERS_MAX = 4;
+    private static final int OTHERS_RATIO_MAX = 4;
 
     // Between these loads of the machine, the pauses stay as they are. Both are below a half,
     // because a flood that fills the machine leaves half of it idle once it pauses.
     private static final double LOAD_LOW = 0.25;
     private static final double LOAD_HIGH = 0.4;
 
-    private static final int STEPS = 4;
+    private static final int PAUSE_LEVEL_MAX = 4;
 
     private final DoubleSupplier machineLoad;
-    private final ObjLongConsumer<FlowState> alarm;
+    private final ObjLongConsumer<FlowState> timer;
 
     /**
-     * Scales the pauses, from 0 for none to {@link #STEPS} for their full length. The first flood
-     * gets the longest pauses, and a later flood begins with the last one's value.
+     * Scales the pauses, from 0 for none to {@link #PAUSE_LEVEL_MAX} for their full length. The
+     * first flood gets the longest pauses. A later flood begins at the level at which the previous
+     * one ended.
      */
-    private int step = STEPS;
+    private int pauseLevel = PAUSE_LEVEL_MAX;
 
     /**
      * What the other members have written in the last second, divided by what this member has
      * written.
      */
-    private double otherMembers;
+    private double othersToOwnRatio;
 
     // What this member has written in the current second, and whether there was a flood in it.
     private long ownCost;
@@ -58,55 +59,55 @@ final class WriteThrottle {
     /**
      * Creates a throttle.
      *
-     * @param alarm takes a keyspace and a delay in nanoseconds, after which it must cause a call of
-     *     {@link #ends}
+     * @param timer takes a keyspace and a delay in nanoseconds, after which it must cause a call of
+     *     {@link #tryEndPause}
      */
-    WriteThrottle(DoubleSupplier machineLoad, ObjLongConsumer<FlowState> alarm) {
-        this.alarm = alarm;
+    WriteThrottle(DoubleSupplier machineLoad, ObjLongConsumer<FlowState> timer) {
+        this.timer = timer;
         this.machineLoad = machineLoad;
     }
 
     /** Whether the last flood has left too few processors idle. */
     boolean isMachineBusy() {
-        return step > 0;
+        return pauseLevel > 0;
     }
 
     /**
-     * Begins or extends a keyspace's pause if it floods. Call this for each write that has run,
-     * while the keyspace's state still counts it.
+     * Begins or extends a keyspace's pause if it floods. Call this for each finished write, before
+     * the write is subtracted from the keyspace's running cost.
      */
-    void wrote(
+    void pauseIfFlooding(
             FlowState keyspace,
-            Job done,
+            Job finishedWrite,
             ConcurrencyLimit limit,
             ContentionDetector contention,
             long now) {
-        ownCost += done.cost;
+        ownCost += finishedWrite.cost;
         if (contention.hasBacklogVictim()) {
             // Large writes delay another client. That alone causes no pause, but isMachineBusy()
             // needs the load to be measured.
             hasFlood = true;
         }
-        boolean isHuge = done.cost >= Costs.LARGE && limit.isTooSmallFor(done.cost);
-        boolean isBacklog = keyspace.waiting * done.cost >= Costs.LARGE;
-        // Pause only while several keyspaces are in use.
-        if (!contention.isShared() || !(isBacklog || isHuge)) {
+        boolean isOversizedWrite =
+                finishedWrite.cost >= Costs.LARGE && limit.isTooSmallFor(finishedWrite.cost);
+        boolean hasLargeBacklog = keyspace.waiting * finishedWrite.cost >= Costs.LARGE;
+        if (!contention.areSeveralKeyspacesActive() || !(hasLargeBacklog || isOversizedWrite)) {
             return;
         }
         hasFlood = true;
-        if (!keyspace.isPausing) {
+        if (!keyspace.isPaused) {
             keyspace.pauseBeginNanos = now;
-            keyspace.pausedCost = keyspace.runningCost;
-            long nanos = pauseNanos(keyspace, now - done.sinceNanos);
+            keyspace.runningCostAtPause = keyspace.runningCost;
+            long nanos = pauseNanos(keyspace, now - finishedWrite.sinceNanos);
             if (nanos > 0) {
-                keyspace.isPausing = true;
+                keyspace.isPaused = true;
                 keyspace.pauseEndNanos = now + nanos;
-                alarm.accept(keyspace, nanos);
+                timer.accept(keyspace, nanos);
             }
-        } else if (done.sinceNanos - keyspace.pauseBeginNanos < 0) {
+        } else if (finishedWrite.sinceNanos - keyspace.pauseBeginNanos < 0) {
             // The pause counts from the end of the round. Writes that have started during the pause
             // do not extend it.
-            long end = now + pauseNanos(keyspace, now - done.sinceNanos);
+            long end = now + pauseNanos(keyspace, now - finishedWrite.sinceNanos);
             keyspace.pauseEndNanos += Math.max(0, end - keyspace.pauseEndNanos);
         }
     }
@@ -118,26 +119,32 @@ final class WriteThrottle {
     private long pauseNanos(FlowState keyspace, long tookNanos) {
         // Count the keyspaces that have waiting writes, and this one in any case.
         int flooding =
-                Objects.requireNonNull(keyspace.parent).countWaitingBelow()
+                Objects.requireNonNull(keyspace.parent).countWaitingChildren()
                         + (keyspace.waiting == 0 ? 1 : 0);
-        double writers = flooding * (1 + otherMembers);
-        // Time beyond what the size explains was spent waiting for other members, which keeps no
-        // processor busy.
+        double writers = flooding * (1 + othersToOwnRatio);
+        // Count only as much time as writes of this cost can need. The rest was spent waiting for
+        // other members, which keeps no processor busy.
         long busyNanos =
-                Math.min(tookNanos, ConcurrencyLimit.SLOW_SIZE_NANOS * keyspace.pausedCost);
-        return Math.min(NANOS_MAX, (long) (busyNanos * (2 * writers - 1) * step / STEPS));
+                Math.min(
+                        tookNanos,
+                        ConcurrencyLimit.NANOS_PER_COST_MAX * keyspace.runningCostAtPause);
+        // Each of n writers may be busy for 1/(2n) of the time, so it pauses 2n - 1 times as long
+        // as it was busy.
+        return Math.min(
+                PAUSE_NANOS_MAX,
+                (long) (busyNanos * (2 * writers - 1) * pauseLevel / PAUSE_LEVEL_MAX));
     }
 
     /**
-     * Ends a pause and returns true, or sets the alarm again and returns false if the pause has
+     * Ends a pause and returns true, or sets the timer again and returns false if the pause has
      * been extended.
      */
-    boolean ends(FlowState keyspace, long now) {
-        keyspace.isPausing = keyspace.pauseEndNanos - now > 0;
-        if (keyspace.isPausing) {
-            alarm.accept(keyspace, keyspace.pauseEndNanos - now);
+    boolean tryEndPause(FlowState keyspace, long now) {
+        keyspace.isPaused = keyspace.pauseEndNanos - now > 0;
+        if (keyspace.isPaused) {
+            timer.accept(keyspace, keyspace.pauseEndNanos - now);
         }
-        return !keyspace.isPausing;
+        return !keyspace.isPaused;
     }
 
     /**
@@ -157,10 +164,10 @@ final class WriteThrottle {
         // Skip a flood's first reading, which also covers the time before the flood.
         if (hadFlood && load >= 0) {
             int change = load > LOAD_HIGH ? 2 : load < LOAD_LOW ? -1 : 0;
-            step = Math.clamp(step + change, 0, STEPS);
+            pauseLevel = Math.clamp(pauseLevel + change, 0, PAUSE_LEVEL_MAX);
         }
-        otherMembers =
-                ownCost == 0 ? 0 : Math.min(OTHER_MEMBERS_MAX, (double) othersCost / ownCost);
+        othersToOwnRatio =
+                ownCost == 0 ? 0 : Math.min(OTHERS_RATIO_MAX, (double) othersCost / ownCost);
         ownCost = 0;
         hadFlood = hasFlood;
         hasFlood = false;

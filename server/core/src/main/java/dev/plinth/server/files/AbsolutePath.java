@@ -6,9 +6,9 @@ import java.util.Objects;
 
 /**
  * Makes a path absolute without changing the file that it names. {@link Path#normalize} would also
- * remove {@code ..} after a symbolic link, which may lead to another file. Every relative path may
- * begin with such a link, because the launcher sets Java's current directory to {@code
- * /proc/self/cwd} if Java cannot use its name.
+ * remove {@code ..} after a symbolic link, which may lead to another file. This can affect any
+ * relative path: if Java cannot use the name of the current directory, the launcher replaces that
+ * name with the link {@code /proc/self/cwd}.
  */
 public final class AbsolutePath {
     private AbsolutePath() {}

@@ -14,8 +14,8 @@ public final class DataDirPath {
     private DataDirPath() {}
 
     /**
-     * Of these two readings of the path, returns the one that has a member's files, and etcd's if
-     * neither has any.
+     * Chooses between Linux's and etcd's interpretation of the path. Returns the one that has a
+     * member's files, or etcd's if neither has any.
      *
      * @throws IOException if they are different directories, and both have a member's files
      */
@@ -23,16 +23,16 @@ public final class DataDirPath {
         if (!given.toString().contains("..")) {
             return given;
         }
-        Path cleaned = given.normalize().toString().isEmpty() ? Path.of(".") : given.normalize();
-        Path member = given.resolve("member");
-        if (!Files.isDirectory(member)) {
-            return cleaned;
+        Path etcdPath = given.normalize().toString().isEmpty() ? Path.of(".") : given.normalize();
+        Path linuxMemberDir = given.resolve("member");
+        if (!Files.isDirectory(linuxMemberDir)) {
+            return etcdPath;
         }
-        Path other = cleaned.resolve("member");
-        if (Files.isDirectory(other) && !Files.isSameFile(member, other)) {
+        Path etcdMemberDir = etcdPath.resolve("member");
+        if (Files.isDirectory(etcdMemberDir) && !Files.isSameFile(linuxMemberDir, etcdMemberDir)) {
             throw new IOException(
                     "the data directory %s may mean %s or %s, and both have a member; name one of them without \"..\""
-                            .formatted(given, given.toRealPath(), cleaned.toRealPath()));
+                            .formatted(given, given.toRealPath(), etcdPath.toRealPath()));
         }
         return given;
     }

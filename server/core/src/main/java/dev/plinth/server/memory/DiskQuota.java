@@ -2,7 +2,7 @@ package dev.plinth.server.memory;
 
 /**
  * Limits how much of a disk one store may fill, when the main store and keyspaces share that disk.
- * The defaults limit nothing, and are those of the main store. Any thread.
+ * The default methods limit nothing, and the main store uses them. Thread-safe.
  */
 public interface DiskQuota {
     DiskQuota UNLIMITED = new DiskQuota() {};
@@ -23,41 +23,45 @@ public interface DiskQuota {
         return Long.MAX_VALUE;
     }
 
-    /**
-     * Whether the store may go on storing a leader's snapshot, of which so many bytes have arrived.
-     */
-    default boolean mayReceive(long snapshotIndex, long bytes) {
+    /** Whether the store may go on storing a snapshot that the leader is sending. */
+    default boolean mayReceiveSnapshot(long snapshotIndex, long receivedBytes) {
         return true;
     }
 
-    /** Whether the store is still behind a snapshot that {@link #mayReceive} has refused. */
-    default boolean lacksSnapshot(long appliedIndex) {
+    /**
+     * Whether the store is still behind a snapshot that {@link #mayReceiveSnapshot} has refused.
+     */
+    default boolean isBehindRefusedSnapshot(long appliedIndex) {
         return false;
     }
 
     /**
      * Whether the store must stop on this member, because puts that other members have accepted are
-     * taking the last of this disk. One thread calls this regularly. It may wait for the disk.
+     * filling the last free space of this disk. One thread calls this regularly. The call may block
+     * on the disk.
      */
     default boolean mustStop() {
         return false;
     }
 
     /**
-     * Whether so little room is left that a store which {@link #mustStop} cannot wait until its
-     * quorum can do without it.
+     * Whether the disk is so full that the stop which {@link #mustStop} asks for cannot wait, even
+     * if the store's quorum still needs this member.
      */
     default boolean isCritical() {
         return false;
     }
 
-    /** Keeps a store that stops for {@link #mustStop} from starting again until there is room. */
+    /**
+     * Keeps the store from starting again until there is room. For a stop because of {@link
+     * #mustStop}.
+     */
     default void keepStopped() {}
 
     /** Measures the sizes of the store's files. Call this regularly. */
     default void measure() {}
 
-    /** The size of all its files when they were last measured; 0 if they never are. */
+    /** The size of the store's files at the last {@link #measure}; 0 if they are never measured. */
     default long usedBytes() {
         return 0;
     }

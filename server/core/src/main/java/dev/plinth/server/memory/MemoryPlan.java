@@ -6,15 +6,15 @@ package dev.plinth.server.memory;
  *
  * <pre>
  *  container = heap + process + 2 x index
- *  heap      = spared + log + forwarded proposals + shared
+ *  heap      = headroom + log + forwarded proposals + shared
  *  shared    = leases + watchers + requests (+ calls, settings and tokens of keyspaces)
  * </pre>
  *
- * <p>The <i>spared</i> part is the heap that no limit hands out. The <i>log</i> is the raft entries
+ * <p>The <i>headroom</i> is the heap that no limit hands out. The <i>log</i> is the raft entries
  * that are kept in memory, and a <i>tenant</i> is a keyspace. The <i>budget</i> is the most memory
- * for the requests and responses of clients. Requests get what leases and watchers leave of the
- * shared part, up to the budget. So each of the three can be large, but not all at once. The sums
- * hold for containers of at least 256 MiB.
+ * for the requests and responses of clients. Requests may use the shared part that leases and
+ * watchers do not occupy, up to the budget. So leases, watchers and requests can each be large, but
+ * not all at once. The sums hold for containers of at least 256 MiB.
  */
 public record MemoryPlan(long heapBytes) {
     /** The JVM's code, classes and threads, the network's buffers, and a little page cache. */
@@ -33,23 +33,23 @@ public record MemoryPlan(long heapBytes) {
      * The log, each queue of proposals, and a connection's unread responses each get an eighth of
      * the heap.
      */
-    private static final int HEAP_PARTS = 8;
+    private static final int HEAP_DIVISOR = 8;
 
-    private static final int LEASE_HEAP_PARTS = 3;
-    private static final int TENANT_CALL_PARTS = 5;
-    private static final long SPARED_BYTES_MIN = 32L << 20;
+    private static final int LEASE_HEAP_DIVISOR = 3;
+    private static final int TENANT_CALL_DIVISOR = 5;
+    private static final long HEADROOM_BYTES_MIN = 32L << 20;
     private static final long SHARED_BYTES_MIN = 16L << 20;
     private static final long CONNECTION_BYTES_MIN = 16L << 20;
     private static final int CONNECTIONS_MIN = 1024;
-    private static final int CONNECTION_HEAP_PARTS = 16;
-    private static final long RESTORE_BYTES_MAX = 128L << 20;
+    private static final int CONNECTION_HEAP_DIVISOR = 16;
+    private static final long INDEX_REBUILD_BYTES_MAX = 128L << 20;
 
     /** From this size of the heap on, the store's buffers have their full sizes. */
     private static final long FULL_BUFFERS_HEAP_BYTES = 512L << 20;
 
     /**
-     * A call costs about 6 KiB, its headers up to 4 KiB, and what its client does not read up to 8
-     * KiB. With this share per stream, one connection cannot fill the heap.
+     * A call costs about 6 KiB, plus up to 4 KiB for its headers and up to 8 KiB for data that its
+     * client has not read. With this share per stream, one connection cannot fill the heap.
      */
     private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
 
@@ -68,8 +68,8 @@ public record MemoryPlan(long heapBytes) {
      * The heap that is left for new objects, connections, the write buffer and the member's own
      * structures.
      */
-    long sparedBytes() {
-        return Math.max(SPARED_BYTES_MIN, heapBytes / HEAP_PARTS);
+    long headroomBytes() {
+        return Math.max(HEADROOM_BYTES_MIN, heapBytes / HEAP_DIVISOR);
     }
 
     /**
@@ -77,7 +77,7 @@ public record MemoryPlan(long heapBytes) {
      * slow followers.
      */
     public long logBytes() {
-        return heapBytes / HEAP_PARTS;
+        return heapBytes / HEAP_DIVISOR;
     }
 
     /**
@@ -85,12 +85,13 @@ public record MemoryPlan(long heapBytes) {
      * proposals have the same limit, and are part of the budget.
      */
     public long proposalBytes() {
-        return heapBytes / HEAP_PARTS;
+        return heapBytes / HEAP_DIVISOR;
     }
 
     /** The limit for leases, watchers and requests together. */
     public long sharedBytes() {
-        return Math.max(SHARED_BYTES_MIN, heapBytes - sparedBytes() - logBytes() - proposalBytes());
+        return Math.max(
+                SHARED_BYTES_MIN, heapBytes - headroomBytes() - logBytes() - proposalBytes());
     }
 
     /** The budget for requests, unless a flag sets another one. */
@@ -100,13 +101,14 @@ public record MemoryPlan(long heapBytes) {
 
     /** The limit for leases and their keys. */
     public long leaseBytes() {
-        return Math.min(heapBytes / LEASE_HEAP_PARTS, sharedBytes() - REQUEST_BYTES_MIN);
+        return Math.min(heapBytes / LEASE_HEAP_DIVISOR, sharedBytes() - REQUEST_BYTES_MIN);
     }
 
     /**
-     * The limit for the key index, which is in native memory: half of what the heap and the process
-     * leave, because the index's free blocks can take as much again. The heap counts with at most
-     * half of the memory, because a larger heap does not get that full.
+     * The limit for the key index, which is in native memory. It is half of the memory that remains
+     * after the heap and {@link #PROCESS_BYTES}, because the index's free blocks can take as much
+     * again. At most half of the memory is subtracted for the heap, because a larger heap does not
+     * fill up.
      *
      * @param memoryBytes the memory of the machine or the container
      */
@@ -116,8 +118,8 @@ public record MemoryPlan(long heapBytes) {
     }
 
     /** How much of the budget the unread responses of one connection may take. */
-    public long unreadBytes() {
-        return heapBytes / HEAP_PARTS;
+    public long unreadBytesPerConnection() {
+        return heapBytes / HEAP_DIVISOR;
     }
 
     /** How many calls one connection may have open. */
@@ -126,26 +128,28 @@ public record MemoryPlan(long heapBytes) {
     }
 
     /**
-     * The memory that all connections other than the main store's may hold besides their calls,
-     * such as headers and buffers. It comes from the spared part of the heap, and from the
-     * network's buffers.
+     * The memory for the headers, buffers and the like of all connections that do not belong to the
+     * main store. Their calls are counted separately. It comes from the heap's headroom, and from
+     * the network's buffers.
      */
     public long tenantConnectionBytes() {
-        return Math.max(CONNECTION_BYTES_MIN, heapBytes / CONNECTION_HEAP_PARTS);
+        return Math.max(CONNECTION_BYTES_MIN, heapBytes / CONNECTION_HEAP_DIVISOR);
     }
 
     /**
      * How many connections there may be besides the main store's. They may take an eighth of the
-     * heap, out of its spared part. Their native memory comes out of the page cache.
+     * heap, out of its headroom. Their native memory comes out of the page cache.
      */
     public int tenantConnectionsMax() {
         return Math.clamp(
-                heapBytes / HEAP_PARTS / BYTES_PER_CONNECTION, CONNECTIONS_MIN, Integer.MAX_VALUE);
+                heapBytes / HEAP_DIVISOR / BYTES_PER_CONNECTION,
+                CONNECTIONS_MIN,
+                Integer.MAX_VALUE);
     }
 
     /** The limit for the open calls of all keyspaces. */
     public long tenantCallBytes() {
-        return sharedBytes() / TENANT_CALL_PARTS;
+        return sharedBytes() / TENANT_CALL_DIVISOR;
     }
 
     /** The limit for the users, roles, alarms and quotas of prefixes of all keyspaces. */
@@ -159,8 +163,8 @@ public record MemoryPlan(long heapBytes) {
     }
 
     /** The memory for sorting keys while the key index is rebuilt. */
-    public int restoreBytes() {
-        return (int) Math.min(RESTORE_BYTES_MAX, heapBytes / 4);
+    public int indexRebuildBytes() {
+        return (int) Math.min(INDEX_REBUILD_BYTES_MAX, heapBytes / 4);
     }
 
     /**

@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
  * order of their arrival. It only counts bytes, and allocates nothing. Its usual limit is called
  * the <i>room</i>.
  *
- * <p>Small amounts, up to 64 KiB, and large amounts wait in separate queues, and small ones always
- * have a sixteenth of the room. So a burst of large calls does not delay the small ones. A single
- * amount of more than half of the room may exceed the room, as long as all large amounts together
- * stay within a second limit.
+ * <p>Small amounts, up to 64 KiB, and large amounts wait in separate queues, called <i>lanes</i>. A
+ * sixteenth of the room is reserved for small amounts, so a burst of large calls does not delay
+ * them. An amount of more than half of the room is <i>oversize</i>. It is not checked against the
+ * room, but against a second limit for all large amounts together.
  *
  * <p>Thread-safe. While nobody waits, taking and giving back cost one atomic operation each. No
  * waiter is called with the lock held.
@@ -31,11 +31,11 @@ public final class MemoryPool {
 
     /**
      * After a queue has stalled for this long, its first waiter is about to be refused. {@link
-     * #firstNeededOf} then also considers the waiters behind it.
+     * #indexToReclaim} then also considers the waiters behind it.
      */
     private static final int LAST_CHANCE_SECONDS = STALLED_SECONDS_MAX - 3;
 
-    private static final int RESERVE_PARTS = 16;
+    private static final int SMALL_RESERVE_DIVISOR = 16;
 
     /**
      * A call that waits for memory. Unless it cancels, it gets one call of {@link #granted} or
@@ -64,21 +64,21 @@ public final class MemoryPool {
         /** The waiters, oldest first, each with the value of {@link #seconds} at its arrival. */
         final SequencedMap<Waiter, Long> waiters = new LinkedHashMap<>();
 
-        volatile int waiting;
+        volatile int waiterCount;
         int stalledSeconds;
     }
 
     /** The totals of the small and of the large amounts, for trying out what would fit. */
-    private record Taken(long small, long large) {
-        Taken with(long bytes, int sign) {
+    private record LaneTotals(long small, long large) {
+        LaneTotals with(long bytes, int sign) {
             return bytes <= SMALL_BYTES_MAX
-                    ? new Taken(small + sign * bytes, large)
-                    : new Taken(small, large + sign * bytes);
+                    ? new LaneTotals(small + sign * bytes, large)
+                    : new LaneTotals(small, large + sign * bytes);
         }
     }
 
     private final LongSupplier roomBytes;
-    private final LongSupplier largestBytes;
+    private final LongSupplier oversizeLimitBytes;
     private final Lane small = new Lane();
     private final Lane large = new Lane();
 
@@ -89,12 +89,12 @@ public final class MemoryPool {
      * Creates an empty pool.
      *
      * @param roomBytes the usual limit; may change
-     * @param largestBytes the limit for all large amounts together while an amount of more than
-     *     half of the room is being taken; may change
+     * @param oversizeLimitBytes the limit for all large amounts together while an amount of more
+     *     than half of the room is being taken; may change
      */
-    public MemoryPool(LongSupplier roomBytes, LongSupplier largestBytes) {
+    public MemoryPool(LongSupplier roomBytes, LongSupplier oversizeLimitBytes) {
         this.roomBytes = roomBytes;
-        this.largestBytes = largestBytes;
+        this.oversizeLimitBytes = oversizeLimitBytes;
     }
 
     private Lane laneOf(long bytes) {
@@ -105,36 +105,38 @@ public final class MemoryPool {
         return small.taken.get() + large.taken.get();
     }
 
-    public int waiting() {
-        return small.waiting + large.waiting;
+    public int waiterCount() {
+        return small.waiterCount + large.waiterCount;
     }
 
     /**
-     * Chooses a holder whose memory should be taken back, so that the next waiter can go on. That
-     * waiter must have waited for a whole second. This finds a set of the given amounts that makes
-     * enough room for the waiter and from which none can be left out, and returns the first of
-     * them.
+     * Chooses an amount to take back from its holder, so that the next waiter can go on. That
+     * waiter must have waited for a whole second. This method finds a minimal set of the given
+     * amounts that makes enough room for the waiter, and returns the first amount in that set.
      *
      * @param amounts taken amounts that could be taken back; earlier ones are preferred
-     * @return the amount's index, or -1 if nobody needs them or all of them would not be enough
+     * @return the amount's index; -1 if no waiter needs the amounts, or if even all of them would
+     *     be too little
      */
-    public synchronized int firstNeededOf(long[] amounts) {
+    public synchronized int indexToReclaim(long[] amounts) {
         // What would stay taken if all of the amounts were taken back.
-        Taken rest = new Taken(small.taken.get(), large.taken.get());
+        LaneTotals unreclaimable = new LaneTotals(small.taken.get(), large.taken.get());
         for (long amount : amounts) {
-            rest = rest.with(amount, /* sign= */ -1);
+            unreclaimable = unreclaimable.with(amount, /* sign= */ -1);
         }
-        int index = firstNeededOf(amounts, rest, small);
-        return index >= 0 ? index : firstNeededOf(amounts, rest, large);
+        int index = indexToReclaimForLane(amounts, unreclaimable, small);
+        return index >= 0 ? index : indexToReclaimForLane(amounts, unreclaimable, large);
     }
 
-    private int firstNeededOf(long[] amounts, Taken rest, Lane lane) {
+    private int indexToReclaimForLane(long[] amounts, LaneTotals unreclaimable, Lane lane) {
         for (Map.Entry<Waiter, Long> waiter : lane.waiters.entrySet()) {
             long bytes = waiter.getKey().bytes();
-            // A difference of 1 may be only a moment, so a whole second needs at least 2.
-            if (seconds - waiter.getValue() > 1 && fitsBeside(bytes, rest)) {
-                return firstNeededFor(bytes, amounts, rest);
+            // The counter may have advanced right after the waiter's arrival, so only a difference
+            // of 2 proves a whole second.
+            if (seconds - waiter.getValue() > 1 && fitsBeside(bytes, unreclaimable)) {
+                return indexToReclaimForWaiter(bytes, amounts, unreclaimable);
             }
+            // Consider only the first waiter, unless it is about to be refused.
             if (lane.stalledSeconds < LAST_CHANCE_SECONDS) {
                 break;
             }
@@ -146,13 +148,13 @@ public final class MemoryPool {
      * Goes through the amounts from the last to the first, and leaves each to its holder if the
      * waiter still fits. Returns the index of the first amount that must be taken back, or -1.
      */
-    private int firstNeededFor(long bytes, long[] amounts, Taken rest) {
-        Taken spared = rest;
+    private int indexToReclaimForWaiter(long bytes, long[] amounts, LaneTotals unreclaimable) {
+        LaneTotals kept = unreclaimable;
         int first = -1;
         for (int i = amounts.length - 1; i >= 0; i--) {
-            Taken more = spared.with(amounts[i], /* sign= */ 1);
-            if (fitsBeside(bytes, more)) {
-                spared = more;
+            LaneTotals keptWithAmount = kept.with(amounts[i], /* sign= */ 1);
+            if (fitsBeside(bytes, keptWithAmount)) {
+                kept = keptWithAmount;
             } else if (amounts[i] > 0) {
                 first = i;
             }
@@ -160,14 +162,14 @@ public final class MemoryPool {
         return first;
     }
 
-    private boolean fitsBeside(long bytes, Taken taken) {
-        long ofSameSize = bytes <= SMALL_BYTES_MAX ? taken.small() : taken.large();
-        return bytes <= limitFor(bytes, taken.small(), taken.large()) - ofSameSize;
+    private boolean fitsBeside(long bytes, LaneTotals taken) {
+        long takenInLane = bytes <= SMALL_BYTES_MAX ? taken.small() : taken.large();
+        return bytes <= limitFor(bytes, taken.small(), taken.large()) - takenInLane;
     }
 
     /** Takes an amount and returns true, if it fits and no waiter is in its queue. */
     public boolean tryTake(long bytes) {
-        return laneOf(bytes).waiting == 0 && takeIfFits(bytes, /* replacedBytes= */ 0);
+        return laneOf(bytes).waiterCount == 0 && takeIfFits(bytes, /* replacedBytes= */ 0);
     }
 
     /**
@@ -184,10 +186,10 @@ public final class MemoryPool {
     }
 
     /** Gives back exactly an amount that was taken. */
-    public void give(long bytes) {
+    public void giveBack(long bytes) {
         laneOf(bytes).taken.addAndGet(-bytes);
-        if (waiting() > 0) {
-            admit();
+        if (waiterCount() > 0) {
+            grantToWaiters();
         }
     }
 
@@ -210,9 +212,9 @@ public final class MemoryPool {
      */
     private long limitFor(long bytes, long smallBytes, long largeBytes) {
         long room = roomBytes.getAsLong();
-        long reserve = room / RESERVE_PARTS;
+        long reserve = room / SMALL_RESERVE_DIVISOR;
         if (bytes > room / 2) {
-            return largestBytes.getAsLong();
+            return oversizeLimitBytes.getAsLong();
         }
         return bytes <= SMALL_BYTES_MAX
                 ? Math.max(reserve, room - largeBytes)
@@ -220,17 +222,17 @@ public final class MemoryPool {
     }
 
     /** Queues a waiter. Its callback may run within this call. */
-    public void await(Waiter waiter) {
+    public void enqueue(Waiter waiter) {
         Lane lane = laneOf(waiter.bytes());
         synchronized (this) {
             if (lane.waiters.isEmpty()) {
                 lane.stalledSeconds = 0;
             }
             lane.waiters.put(waiter, seconds);
-            lane.waiting = lane.waiters.size();
+            lane.waiterCount = lane.waiters.size();
         }
         // The memory may have come back before this waiter was visible.
-        admit();
+        grantToWaiters();
     }
 
     /**
@@ -239,30 +241,30 @@ public final class MemoryPool {
      */
     public void cancel(Waiter waiter) {
         if (remove(waiter)) {
-            admit();
+            grantToWaiters();
         }
     }
 
     private synchronized boolean remove(Waiter waiter) {
         Lane lane = laneOf(waiter.bytes());
         boolean wasWaiting = lane.waiters.remove(waiter) != null;
-        lane.waiting = lane.waiters.size();
+        lane.waiterCount = lane.waiters.size();
         return wasWaiting;
     }
 
     /** Grants memory to the waiters at the head of both queues, as long as their amounts fit. */
-    private void admit() {
-        admit(small);
-        admit(large);
+    private void grantToWaiters() {
+        grantToWaiters(small);
+        grantToWaiters(large);
     }
 
-    private void admit(Lane lane) {
-        for (Waiter next = nextThatFits(lane); next != null; next = nextThatFits(lane)) {
+    private void grantToWaiters(Lane lane) {
+        for (Waiter next = takeForNextWaiter(lane); next != null; next = takeForNextWaiter(lane)) {
             next.granted();
         }
     }
 
-    private synchronized @Nullable Waiter nextThatFits(Lane lane) {
+    private synchronized @Nullable Waiter takeForNextWaiter(Lane lane) {
         if (lane.waiters.isEmpty()
                 || !takeIfFits(
                         lane.waiters.firstEntry().getKey().bytes(), /* replacedBytes= */ 0)) {
@@ -274,34 +276,37 @@ public final class MemoryPool {
 
     private Waiter removeFirst(Lane lane) {
         Waiter first = lane.waiters.pollFirstEntry().getKey();
-        lane.waiting = lane.waiters.size();
+        lane.waiterCount = lane.waiters.size();
         return first;
     }
 
-    /** Call this once a second. It notices that the room has grown, and ends hopeless waits. */
+    /**
+     * Call this once a second. It grants memory if the room has grown, and refuses the waiters of
+     * stalled queues.
+     */
     public void secondPassed() {
         synchronized (this) {
             seconds++;
             small.stalledSeconds++;
             large.stalledSeconds++;
         }
-        endStall(small);
-        endStall(large);
+        grantOrRefuseStalled(small);
+        grantOrRefuseStalled(large);
     }
 
     /**
      * Refuses the waiters of a stalled queue one by one, until one fits. It does not refuse them
      * all, because the first may just be too large for what is left.
      */
-    private void endStall(Lane lane) {
-        admit(lane);
-        for (Waiter next = nextStalled(lane); next != null; next = nextStalled(lane)) {
+    private void grantOrRefuseStalled(Lane lane) {
+        grantToWaiters(lane);
+        for (Waiter next = pollIfStalled(lane); next != null; next = pollIfStalled(lane)) {
             next.stalled();
-            admit(lane);
+            grantToWaiters(lane);
         }
     }
 
-    private synchronized @Nullable Waiter nextStalled(Lane lane) {
+    private synchronized @Nullable Waiter pollIfStalled(Lane lane) {
         boolean isStalled = !lane.waiters.isEmpty() && lane.stalledSeconds >= STALLED_SECONDS_MAX;
         return isStalled ? removeFirst(lane) : null;
     }

@@ -15,7 +15,7 @@ public final class MemoryQuota {
         long limitBytes();
 
         /** What it may use if the others use nothing. */
-        long maxBytes();
+        long limitBytesIfAlone();
 
         /**
          * Reads {@link MemoryQuota#usedBytes} again, so that the limits of all stores can follow.
@@ -32,14 +32,14 @@ public final class MemoryQuota {
 
     /** Creates a quota for a process that has {@code totalBytes} of this kind of memory. */
     public static MemoryQuota of(long totalBytes) {
-        return new MemoryQuota().withTotal(() -> totalBytes);
+        return new MemoryQuota().setTotalSource(() -> totalBytes);
     }
 
     /**
      * Sets the function that returns how much of this memory the whole process has. Returns this
      * quota.
      */
-    public MemoryQuota withTotal(LongSupplier totalBytes) {
+    public MemoryQuota setTotalSource(LongSupplier totalBytes) {
         total = totalBytes;
         return this;
     }
@@ -48,13 +48,13 @@ public final class MemoryQuota {
      * Sets the function that returns how much the store uses. Any thread may call that function.
      * Returns this quota.
      */
-    public MemoryQuota withUsage(LongSupplier usedBytes) {
+    public MemoryQuota setUsageSource(LongSupplier usedBytes) {
         used = usedBytes;
         return this;
     }
 
     /** Lets an allocation set the limit; null gives the store everything again. */
-    public void shareThrough(@Nullable Allocation newAllocation) {
+    public void setAllocation(@Nullable Allocation newAllocation) {
         allocation = newAllocation;
     }
 
@@ -77,9 +77,9 @@ public final class MemoryQuota {
     }
 
     /** How much the store may use if the other stores use nothing. */
-    public long maxBytes() {
+    public long limitBytesIfAlone() {
         Allocation present = allocation;
-        return present == null ? totalBytes() : present.maxBytes();
+        return present == null ? totalBytes() : present.limitBytesIfAlone();
     }
 
     /** Tells the allocation, if there is one, that the store needs more than its limit. */

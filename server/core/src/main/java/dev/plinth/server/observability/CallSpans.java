@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  * name for the method, and is a child of the span in the caller's W3C trace context. The
  * attributes, and the choice of results that count as server errors, follow OpenTelemetry's
  * conventions for gRPC. Thread-safe.
+ *
+ * <p>{@link Meter} is Plinth's hook for the start and end of a call, not OpenTelemetry's type.
  */
 final class CallSpans implements Meter {
     private static final AttributeKey<String> SYSTEM = AttributeKey.stringKey("rpc.system");
@@ -34,7 +36,7 @@ final class CallSpans implements Meter {
     }
 
     @Override
-    public Meter started(Headers headers) {
+    public Meter onCallStarted(Headers headers) {
         Context parent =
                 W3CTraceContextPropagator.getInstance()
                         .extract(Context.root(), headers, CallHeaders.READER);
@@ -53,9 +55,9 @@ final class CallSpans implements Meter {
     /** Ends the span of a call that the sampler has chosen for recording. */
     private record Sampled(Span span) implements Meter {
         @Override
-        public void ended(Status status) {
+        public void onCallEnded(Status status) {
             span.setAttribute(CODE, (long) status.getCode().value());
-            if (isServersError(status.getCode())) {
+            if (isServerError(status.getCode())) {
                 String description = status.getDescription();
                 span.setStatus(StatusCode.ERROR, description == null ? "" : description);
             }
@@ -63,7 +65,7 @@ final class CallSpans implements Meter {
         }
     }
 
-    private static boolean isServersError(Status.Code code) {
+    private static boolean isServerError(Status.Code code) {
         return switch (code) {
             case UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS ->
                     true;

@@ -34,11 +34,11 @@ public enum ExpositionFormat {
 
     /**
      * Chooses the format by the values of the URL parameter {@code format}. The {@code Accept}
-     * header is ignored, because Prometheus asks for OpenMetrics whenever possible, and etcd only
-     * has the other format. In OpenMetrics, a bound is written as {@code le="1.0"}, which does not
-     * match rules for etcd's {@code le="1"}.
+     * header is ignored, because Prometheus always prefers OpenMetrics, which etcd does not offer.
+     * OpenMetrics writes a histogram's bound as {@code le="1.0"}, so rules written for etcd's
+     * {@code le="1"} would no longer match.
      */
-    public static ExpositionFormat asked(List<String> values) {
+    public static ExpositionFormat fromQueryParameter(List<String> values) {
         return values.contains("openmetrics") ? OPEN_METRICS : PROMETHEUS;
     }
 
@@ -49,10 +49,11 @@ public enum ExpositionFormat {
     /** Formats all metrics with their current values. */
     public String write(Metrics metrics) {
         StringBuilder out = new StringBuilder(1 << 16);
-        for (Family family : metrics.families()) {
+        for (MetricFamily family : metrics.families()) {
             if (!family.series().isEmpty()) {
-                head(out, family);
-                family.series().forEach((values, series) -> body(out, family, values, series));
+                appendHeader(out, family);
+                family.series()
+                        .forEach((values, series) -> appendSeries(out, family, values, series));
             }
         }
         if (this == OPEN_METRICS) {
@@ -61,10 +62,10 @@ public enum ExpositionFormat {
         return out.toString();
     }
 
-    private void head(StringBuilder out, Family family) {
+    private void appendHeader(StringBuilder out, MetricFamily family) {
         String name = family.name();
         String type = family.type().name().toLowerCase(Locale.ROOT);
-        if (this == OPEN_METRICS && family.type() == Family.Type.COUNTER) {
+        if (this == OPEN_METRICS && family.type() == MetricFamily.Type.COUNTER) {
             if (name.endsWith(TOTAL)) {
                 name = name.substring(0, name.length() - TOTAL.length());
             } else {
@@ -76,65 +77,74 @@ public enum ExpositionFormat {
         out.append("\n# TYPE ").append(name).append(' ').append(type).append('\n');
     }
 
-    private void body(StringBuilder out, Family family, List<String> values, Series series) {
+    private void appendSeries(
+            StringBuilder out, MetricFamily family, List<String> labelValues, Series series) {
         switch (series) {
             case Counter counter ->
-                    line(
+                    appendSample(
                             out,
                             family,
                             /* suffix= */ "",
-                            values,
+                            labelValues,
                             /* bound= */ null,
-                            number((double) counter.value()));
+                            formatNumber((double) counter.value()));
             case Gauge gauge ->
-                    line(
+                    appendSample(
                             out,
                             family,
                             /* suffix= */ "",
-                            values,
+                            labelValues,
                             /* bound= */ null,
-                            number((double) gauge.value()));
+                            formatNumber((double) gauge.value()));
             case Sampled sampled ->
-                    line(
+                    appendSample(
                             out,
                             family,
                             /* suffix= */ "",
-                            values,
+                            labelValues,
                             /* bound= */ null,
-                            number(sampled.value().getAsDouble()));
-            case Histogram histogram -> histogram(out, family, values, histogram);
+                            formatNumber(sampled.value().getAsDouble()));
+            case Histogram histogram -> appendHistogram(out, family, labelValues, histogram);
         }
     }
 
-    private void histogram(
-            StringBuilder out, Family family, List<String> values, Histogram histogram) {
+    private void appendHistogram(
+            StringBuilder out, MetricFamily family, List<String> labelValues, Histogram histogram) {
         Buckets buckets = histogram.buckets();
         // Each line counts the values of its bucket and of all smaller ones.
-        long below = 0;
+        long cumulativeCount = 0;
         for (int i = 0; i <= buckets.count(); i++) {
-            below += histogram.count(i);
-            String bound = i < buckets.count() ? number(buckets.bound(i)) : "+Inf";
-            line(out, family, "_bucket", values, bound, Long.toString(below));
+            cumulativeCount += histogram.count(i);
+            String bound = i < buckets.count() ? formatNumber(buckets.bound(i)) : "+Inf";
+            appendSample(
+                    out, family, "_bucket", labelValues, bound, Long.toString(cumulativeCount));
         }
-        line(out, family, "_sum", values, /* bound= */ null, number(histogram.sum()));
-        line(out, family, "_count", values, /* bound= */ null, Long.toString(below));
+        appendSample(
+                out, family, "_sum", labelValues, /* bound= */ null, formatNumber(histogram.sum()));
+        appendSample(
+                out,
+                family,
+                "_count",
+                labelValues,
+                /* bound= */ null,
+                Long.toString(cumulativeCount));
     }
 
-    private static void line(
+    private static void appendSample(
             StringBuilder out,
-            Family family,
+            MetricFamily family,
             String suffix,
-            List<String> values,
+            List<String> labelValues,
             @Nullable String bound,
             String number) {
         out.append(family.name()).append(suffix);
         char separator = '{';
         for (int i : family.labelOrder()) {
-            label(out, separator, family.labelNames().get(i), values.get(i));
+            appendLabel(out, separator, family.labelNames().get(i), labelValues.get(i));
             separator = ',';
         }
         if (bound != null) {
-            label(out, separator, "le", bound);
+            appendLabel(out, separator, "le", bound);
             separator = ',';
         }
         if (separator == ',') {
@@ -143,7 +153,7 @@ public enum ExpositionFormat {
         out.append(' ').append(number).append('\n');
     }
 
-    private static void label(StringBuilder out, char separator, String name, String value) {
+    private static void appendLabel(StringBuilder out, char separator, String name, String value) {
         out.append(separator).append(name).append("=\"");
         escape(out, value, /* escapesQuotes= */ true);
         out.append('"');
@@ -161,14 +171,14 @@ public enum ExpositionFormat {
         }
     }
 
-    private String number(double value) {
+    private String formatNumber(double value) {
         if (Double.isNaN(value)) {
             return "NaN";
         }
         if (Double.isInfinite(value)) {
             return value > 0 ? "+Inf" : "-Inf";
         }
-        String text = shortest(value, PLAIN_EXPONENT_MAX);
+        String text = formatShortest(value, PLAIN_EXPONENT_MAX);
         boolean isWhole = text.indexOf('.') < 0 && text.indexOf('e') < 0;
         return this == OPEN_METRICS && isWhole ? text + ".0" : text;
     }
@@ -180,7 +190,7 @@ public enum ExpositionFormat {
      * @param plainExponentMax the largest decimal exponent at which a number is still written
      *     without an exponent
      */
-    public static String shortest(double value, int plainExponentMax) {
+    public static String formatShortest(double value, int plainExponentMax) {
         if (value == 0) {
             return "0";
         }

@@ -44,10 +44,10 @@ public final class FixedMetrics {
                         "etcd_debugging_store_watch_requests_total")) {
             metrics.counter(name, "Always 0: a member has no such part.", () -> 0);
         }
-        storeActions(metrics);
+        registerV2StoreCounters(metrics);
     }
 
-    private static void storeActions(Metrics metrics) {
+    private static void registerV2StoreCounters(Metrics metrics) {
         for (String name : List.of("reads", "writes")) {
             for (String suffix : List.of("_total", "_failed_total")) {
                 Labeled<Counter> actions =

@@ -24,11 +24,13 @@ final class JsonText {
     static void appendValue(StringBuilder out, @Nullable Object value, boolean isSpaced) {
         switch (value) {
             case null -> out.append("null");
-            case Boolean b -> out.append(b.booleanValue());
-            case Double d when d.isNaN() || d.isInfinite() -> JsonStrings.append(out, d.toString());
-            case Number n -> out.append(n);
-            case Duration d -> JsonStrings.append(out, GoDuration.format(d.toNanos()));
-            case Throwable t -> JsonStrings.append(out, describe(t));
+            case Boolean flag -> out.append(flag.booleanValue());
+            case Double number when number.isNaN() || number.isInfinite() ->
+                    JsonStrings.append(out, number.toString());
+            case Number number -> out.append(number);
+            case Duration duration ->
+                    JsonStrings.append(out, GoDuration.format(duration.toNanos()));
+            case Throwable throwable -> JsonStrings.append(out, describe(throwable));
             // A path is an Iterable whose elements are paths again, so treating it as a list would
             // recurse for ever.
             case Path path -> JsonStrings.append(out, path.toString());

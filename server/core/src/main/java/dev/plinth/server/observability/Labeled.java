@@ -7,10 +7,10 @@ package dev.plinth.server.observability;
  * @param <S> counters, gauges or histograms
  */
 public final class Labeled<S> {
-    private final Family family;
+    private final MetricFamily family;
     private final Class<S> kind;
 
-    Labeled(Family family, Class<S> kind) {
+    Labeled(MetricFamily family, Class<S> kind) {
         this.family = family;
         this.kind = kind;
     }

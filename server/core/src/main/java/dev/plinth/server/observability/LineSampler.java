@@ -11,25 +11,25 @@ import java.util.Arrays;
  * <p>Not thread-safe: {@link LogSink} calls it with its lock held.
  */
 final class LineSampler {
-    private static final int FIRST = 100;
-    private static final int THEREAFTER = 100;
+    private static final int UNSAMPLED_LINES = 100;
+    private static final int SAMPLE_EVERY = 100;
     private static final int COUNTERS = 4096;
 
-    private final long[] seconds = new long[COUNTERS];
+    private final long[] secondBySlot = new long[COUNTERS];
     private final int[] counts = new int[COUNTERS];
 
     LineSampler() {
-        Arrays.fill(seconds, Long.MIN_VALUE);
+        Arrays.fill(secondBySlot, Long.MIN_VALUE);
     }
 
     /** Counts a line for the given second, and returns whether it may be written. */
     boolean admits(LogLevel level, String message, long second) {
         int slot = (message.hashCode() * 31 + level.hashCode()) & (COUNTERS - 1);
-        if (seconds[slot] != second) {
-            seconds[slot] = second;
+        if (secondBySlot[slot] != second) {
+            secondBySlot[slot] = second;
             counts[slot] = 0;
         }
         int count = ++counts[slot];
-        return count <= FIRST || (count - FIRST) % THEREAFTER == 0;
+        return count <= UNSAMPLED_LINES || (count - UNSAMPLED_LINES) % SAMPLE_EVERY == 0;
     }
 }

@@ -26,16 +26,19 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Log implements System.Logger {
     private static final Object[] NO_FIELDS = {};
-    private static final Pattern WITH_FIELDS =
+    private static final Pattern MESSAGE_WITH_FIELDS =
             Pattern.compile("(.*?): ([a-z-]+=[^,]*(?:, [a-z-]+=[^,]*)*)");
     private static final Pattern PLACEHOLDER = Pattern.compile("\\{(\\d{1,2})}");
 
     /**
-     * The field that begins each line of a {@link #scoped} logger, and the two tests that turn its
-     * lines into debug lines.
+     * The field that begins each line of a {@link #scoped} logger, and the two tests that demote
+     * its lines to the level debug.
      */
     private record Scope(
-            String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {}
+            String key,
+            String value,
+            Predicate<LogLevel> demotesLevel,
+            Predicate<String> demotesWarning) {}
 
     private final LogSink sink;
     private final @Nullable Scope scope;
@@ -87,51 +90,56 @@ public final class Log implements System.Logger {
      * methods of {@link System.Logger} do not get them.
      */
     public Log with(@Nullable Object... keysAndValues) {
-        return new Log(sink, scope, name, fields(keysAndValues));
+        return new Log(sink, scope, name, prependFirstFields(keysAndValues));
     }
 
     /**
      * Returns a logger for one of many similar parts of the process, such as a keyspace. All its
      * lines begin with the given field, and so do those of the loggers that are made from it.
      *
-     * @param isRoutine returns true for the levels whose lines should be logged as debug lines at
-     *     the moment
+     * @param demotesLevel returns true for the levels whose lines should be logged as debug lines
+     *     at the moment
      */
-    public Log scoped(String key, String value, Predicate<LogLevel> isRoutine) {
-        return scoped(key, value, isRoutine, _ -> false);
+    public Log scoped(String key, String value, Predicate<LogLevel> demotesLevel) {
+        return scoped(key, value, demotesLevel, _ -> false);
     }
 
     /**
      * Returns a scoped logger that can also suppress warnings which many parts repeat.
      *
-     * @param isSurplus is called once with the message of each warning; true makes it a debug line
+     * @param demotesWarning is called once with the message of each warning; true makes it a debug
+     *     line
      */
     public Log scoped(
-            String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {
-        return new Log(sink, new Scope(key, value, isRoutine, isSurplus), name, firstFields);
+            String key,
+            String value,
+            Predicate<LogLevel> demotesLevel,
+            Predicate<String> demotesWarning) {
+        return new Log(
+                sink, new Scope(key, value, demotesLevel, demotesWarning), name, firstFields);
     }
 
     /**
      * Returns a logger for events that hundreds of keyspaces have at once. If this logger is {@link
      * #scoped}, the result logs info lines as debug lines. Otherwise it is this logger.
      */
-    public Log quietAmongMany() {
+    public Log infoAsDebugIfScoped() {
         Scope own = scope;
         return own == null
                 ? this
                 : scoped(
                         own.key(),
                         own.value(),
-                        own.isRoutine().or(LogLevel.INFO::equals),
-                        own.isSurplus());
+                        own.demotesLevel().or(LogLevel.INFO::equals),
+                        own.demotesWarning());
     }
 
     /**
-     * The level at which a line is really logged: debug if the scope says that this level is
-     * routine at the moment.
+     * The level at which a line is really logged: debug if the scope demotes this level at the
+     * moment.
      */
-    private LogLevel shown(LogLevel level) {
-        return scope != null && scope.isRoutine().test(level) ? LogLevel.DEBUG : level;
+    private LogLevel effectiveLevel(LogLevel level) {
+        return scope != null && scope.demotesLevel().test(level) ? LogLevel.DEBUG : level;
     }
 
     private void write(
@@ -143,13 +151,15 @@ public final class Log implements System.Logger {
             all[1] = scope.value();
             System.arraycopy(fields, 0, all, 2, fields.length);
         }
-        LogLevel shown = shown(level);
-        boolean isSurplus =
-                shown == LogLevel.WARN && scope != null && scope.isSurplus().test(message);
-        sink.write(isSurplus ? LogLevel.DEBUG : shown, shownName, message, all, thrown);
+        LogLevel effectiveLevel = effectiveLevel(level);
+        boolean isDemoted =
+                effectiveLevel == LogLevel.WARN
+                        && scope != null
+                        && scope.demotesWarning().test(message);
+        sink.write(isDemoted ? LogLevel.DEBUG : effectiveLevel, shownName, message, all, thrown);
     }
 
-    private @Nullable Object[] fields(@Nullable Object[] more) {
+    private @Nullable Object[] prependFirstFields(@Nullable Object[] more) {
         if (firstFields.length == 0) {
             return more;
         }
@@ -159,29 +169,29 @@ public final class Log implements System.Logger {
     }
 
     public void debug(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.DEBUG, message, fields(keysAndValues), /* thrown= */ null);
+        write(LogLevel.DEBUG, message, prependFirstFields(keysAndValues), /* thrown= */ null);
     }
 
     public void info(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.INFO, message, fields(keysAndValues), /* thrown= */ null);
+        write(LogLevel.INFO, message, prependFirstFields(keysAndValues), /* thrown= */ null);
     }
 
     /** Logs something that an operator should look at. */
     public void warn(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.WARN, message, fields(keysAndValues), /* thrown= */ null);
+        write(LogLevel.WARN, message, prependFirstFields(keysAndValues), /* thrown= */ null);
     }
 
     public void error(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.ERROR, message, fields(keysAndValues), /* thrown= */ null);
+        write(LogLevel.ERROR, message, prependFirstFields(keysAndValues), /* thrown= */ null);
     }
 
     public void error(String message, Throwable cause, @Nullable Object... keysAndValues) {
-        write(LogLevel.ERROR, message, fields(keysAndValues), cause);
+        write(LogLevel.ERROR, message, prependFirstFields(keysAndValues), cause);
     }
 
     /** Logs the last line before the process ends. The caller must end the process. */
     public void fatal(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.FATAL, message, fields(keysAndValues), /* thrown= */ null);
+        write(LogLevel.FATAL, message, prependFirstFields(keysAndValues), /* thrown= */ null);
     }
 
     /**
@@ -210,7 +220,7 @@ public final class Log implements System.Logger {
         // OFF and ALL are thresholds, not levels of a line.
         return level != Level.OFF
                 && level != Level.ALL
-                && sink.isEnabled(shown(LogLevel.of(level)));
+                && sink.isEnabled(effectiveLevel(LogLevel.of(level)));
     }
 
     @Override
@@ -237,7 +247,7 @@ public final class Log implements System.Logger {
         if (params == null || params.length == 0) {
             write(LogLevel.of(level), text, NO_FIELDS, /* thrown= */ null);
         } else if (text.contains("{0")) {
-            if (writeWithFields(LogLevel.of(level), text, params)) {
+            if (tryWriteWithFields(LogLevel.of(level), text, params)) {
                 return;
             }
             String message = MessageFormat.format(text, params);
@@ -251,18 +261,19 @@ public final class Log implements System.Logger {
      * Writes {@code message: key={0}, key={1}} as a message with fields. Returns false, and writes
      * nothing, if the format has another form.
      */
-    private boolean writeWithFields(LogLevel level, String format, @Nullable Object[] params) {
-        Matcher whole = WITH_FIELDS.matcher(format);
+    private boolean tryWriteWithFields(LogLevel level, String format, @Nullable Object[] params) {
+        Matcher whole = MESSAGE_WITH_FIELDS.matcher(format);
         if (!whole.matches()) {
             return false;
         }
         List<@Nullable Object> fields = new ArrayList<>();
         for (String field : whole.group(2).split(", ", -1)) {
             String[] parts = field.split("=", 2);
-            Matcher place = PLACEHOLDER.matcher(parts[1]);
+            Matcher placeholder = PLACEHOLDER.matcher(parts[1]);
             // A value that is not just one placeholder gets an index beyond the parameters, and so
             // is formatted as text.
-            int index = place.matches() ? Integer.parseInt(place.group(1)) : params.length;
+            int index =
+                    placeholder.matches() ? Integer.parseInt(placeholder.group(1)) : params.length;
             fields.add(parts[0]);
             fields.add(
                     index < params.length ? params[index] : MessageFormat.format(parts[1], params));

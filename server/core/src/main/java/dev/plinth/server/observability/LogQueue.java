@@ -14,15 +14,15 @@ import java.util.function.LongFunction;
  * writes them, so that nobody who logs waits for a pipe that is not read or a disk that hangs. Each
  * write must be one whole line.
  *
- * <p>If more than {@value #WAITING_BYTES_MAX} bytes wait, the older half is dropped: the last lines
- * tell why a process has ended. Lines that the target refuses are dropped too. Once the target
- * takes a line again, a notice with their number stands in their place. Thread-safe.
+ * <p>If more than {@value #WAITING_BYTES_MAX} bytes wait, the older half is dropped, because the
+ * newest lines may tell why a process has ended. Lines that the target refuses are dropped too.
+ * Once the target works again, it gets a notice that says how many lines were dropped. Thread-safe.
  */
 final class LogQueue extends OutputStream {
     static final int WAITING_BYTES_MAX = 2 << 20;
 
     private final OutputStream target;
-    private final LongFunction<byte[]> notice;
+    private final LongFunction<byte[]> dropNotice;
     private final Counter dropped;
     private final ThreadFactory threads;
     private final ReentrantLock lock = new ReentrantLock();
@@ -30,26 +30,26 @@ final class LogQueue extends OutputStream {
     private final Condition isIdle = lock.newCondition();
 
     // Guarded by the lock.
-    private final ArrayDeque<byte[]> waiting = new ArrayDeque<>();
+    private final ArrayDeque<byte[]> waitingLines = new ArrayDeque<>();
     private long waitingBytes;
-    private long unreported;
+    private long unreportedDrops;
     private boolean isWriting;
     private boolean hasWriter;
 
     /**
      * Creates an empty queue.
      *
-     * @param notice makes the line that stands for a number of dropped ones
+     * @param dropNotice makes the line that reports how many lines were dropped
      * @param threads makes the writing thread when the first line arrives. That thread ends when it
      *     is interrupted
      */
     LogQueue(
             OutputStream target,
-            LongFunction<byte[]> notice,
+            LongFunction<byte[]> dropNotice,
             Counter dropped,
             ThreadFactory threads) {
         this.target = target;
-        this.notice = notice;
+        this.dropNotice = dropNotice;
         this.dropped = dropped;
         this.threads = threads;
     }
@@ -64,7 +64,7 @@ final class LogQueue extends OutputStream {
         byte[] line = Arrays.copyOfRange(bytes, offset, offset + length);
         lock.lock();
         try {
-            waiting.add(line);
+            waitingLines.add(line);
             waitingBytes += length;
             if (waitingBytes > WAITING_BYTES_MAX) {
                 keepNewest(WAITING_BYTES_MAX / 2);
@@ -83,9 +83,9 @@ final class LogQueue extends OutputStream {
     void keepNewest(long bytes) {
         lock.lock();
         try {
-            while (waitingBytes > bytes && waiting.size() > 1) {
-                waitingBytes -= waiting.remove().length;
-                unreported++;
+            while (waitingBytes > bytes && waitingLines.size() > 1) {
+                waitingBytes -= waitingLines.remove().length;
+                unreportedDrops++;
                 dropped.increment();
             }
         } finally {
@@ -102,7 +102,7 @@ final class LogQueue extends OutputStream {
         lock.lock();
         try {
             long left = nanos;
-            while (left > 0 && (isWriting || !waiting.isEmpty())) {
+            while (left > 0 && (isWriting || !waitingLines.isEmpty())) {
                 left = isIdle.awaitNanos(left);
             }
             return left;
@@ -113,24 +113,24 @@ final class LogQueue extends OutputStream {
 
     private void writeLines() {
         try {
-            for (long missing = 0; ; ) {
+            for (long dropsToReport = 0; ; ) {
                 byte[] line;
                 lock.lock();
                 try {
                     isWriting = false;
-                    while (waiting.isEmpty()) {
+                    while (waitingLines.isEmpty()) {
                         isIdle.signalAll();
                         hasLines.await();
                     }
                     isWriting = true;
-                    line = waiting.remove();
+                    line = waitingLines.remove();
                     waitingBytes -= line.length;
-                    missing += unreported;
-                    unreported = 0;
+                    dropsToReport += unreportedDrops;
+                    unreportedDrops = 0;
                 } finally {
                     lock.unlock();
                 }
-                missing = deliver(line, missing);
+                dropsToReport = deliver(line, dropsToReport);
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -138,16 +138,17 @@ final class LogQueue extends OutputStream {
     }
 
     /**
-     * Writes a line, after a notice about the {@code missing} lines if there are any. Returns how
+     * Writes a line, after a notice about dropped lines if there are any to report. Returns how
      * many dropped lines no notice has reported yet.
      */
-    private long deliver(byte[] line, long missing) {
-        long stillMissing = missing > 0 && !tryWrite(notice.apply(missing)) ? missing : 0;
+    private long deliver(byte[] line, long dropsToReport) {
+        long stillUnreported =
+                dropsToReport > 0 && !tryWrite(dropNotice.apply(dropsToReport)) ? dropsToReport : 0;
         if (tryWrite(line)) {
-            return stillMissing;
+            return stillUnreported;
         }
         dropped.increment();
-        return stillMissing + 1;
+        return stillUnreported + 1;
     }
 
     /** Writes a line to the target. Returns false if that fails. */

@@ -11,20 +11,20 @@ public final class LogRateLimiter {
     private static final long BURST = 100;
 
     private final InstantSource clock;
-    private long left = BURST;
-    private long second;
+    private long linesLeft = BURST;
+    private long lastCallSecond;
 
     public LogRateLimiter(InstantSource clock) {
         this.clock = clock;
     }
 
     /** Returns whether one more line may be written, and counts it if so. */
-    public synchronized boolean take() {
+    public synchronized boolean tryAcquire() {
         long now = clock.instant().getEpochSecond();
         // Each second that has passed allows one more line, up to the size of a burst.
-        long allowed = Math.min(BURST, left + Math.max(0, now - second));
-        second = now;
-        left = Math.max(0, allowed - 1);
+        long allowed = Math.min(BURST, linesLeft + Math.max(0, now - lastCallSecond));
+        lastCallSecond = now;
+        linesLeft = Math.max(0, allowed - 1);
         return allowed > 0;
     }
 }

@@ -38,13 +38,16 @@ public final class LogSink {
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSXX");
     private static final DateTimeFormatter TIME_OF_TOOLS =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ssXXX");
-    private static final Set<String> OWN_KEYS =
+    private static final Set<String> RESERVED_KEYS =
             Set.of("level", "ts", "logger", "caller", "msg", "stacktrace");
     private static final StackWalker WALKER = StackWalker.getInstance();
 
-    /** How long {@link #drain} waits for all lines, and then again for the last ones. */
+    /** The time limit for each of the two waits in {@link #drain}. */
     private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /**
+     * How much of its newest lines each queue keeps if the first wait in {@link #drain} times out.
+     */
     private static final int LAST_LINES_BYTES = 16 << 10;
 
     /** The format of lines. */
@@ -116,7 +119,7 @@ public final class LogSink {
      */
     public void writeInBackground(ThreadFactory threads) {
         List<OutputStream> queued =
-                settings.targets().stream().map(target -> queued(target, threads)).toList();
+                settings.targets().stream().map(target -> wrapInQueue(target, threads)).toList();
         configure(new Settings(settings.level(), settings.format(), queued));
     }
 
@@ -124,8 +127,8 @@ public final class LogSink {
      * Returns a stream that writes to the target in the background, through a queue that {@link
      * #drain} waits for. It may also be used for other text than the log's lines.
      */
-    public OutputStream queued(OutputStream target, ThreadFactory threads) {
-        LogQueue queue = new LogQueue(target, this::notice, dropped, threads);
+    public OutputStream wrapInQueue(OutputStream target, ThreadFactory threads) {
+        LogQueue queue = new LogQueue(target, this::formatDropNotice, dropped, threads);
         queues.add(queue);
         return queue;
     }
@@ -163,7 +166,7 @@ public final class LogSink {
     }
 
     /** Formats the line that a queue writes in place of the lines that it has dropped. */
-    private byte[] notice(long lines) {
+    private byte[] formatDropNotice(long lines) {
         return format(
                 isEnabled(LogLevel.WARN) ? LogLevel.WARN : LogLevel.ERROR,
                 clock.instant(),
@@ -294,7 +297,7 @@ public final class LogSink {
             @Nullable Object[] keysAndValues,
             @Nullable Throwable thrown) {
         String separator = firstSeparator;
-        Set<String> keys = new HashSet<>(OWN_KEYS);
+        Set<String> keys = new HashSet<>(RESERVED_KEYS);
         if (thrown != null) {
             keys.add("error");
         }
@@ -335,13 +338,13 @@ public final class LogSink {
      */
     private static String caller() {
         return WALKER.walk(frames ->
-                frames.filter(frame -> !isLogging(frame.getClassName()))
+                frames.filter(frame -> !isLoggerClass(frame.getClassName()))
                         .findFirst()
-                        .map(LogSink::place)
+                        .map(LogSink::sourceLocation)
                         .orElse("unknown"));
     }
 
-    private static boolean isLogging(String className) {
+    private static boolean isLoggerClass(String className) {
         return className.equals(LogSink.class.getName())
                 || className.equals(Log.class.getName())
                 || className.startsWith(SinkLoggerFinder.class.getName())
@@ -352,7 +355,7 @@ public final class LogSink {
                 || className.startsWith("io.netty.util.internal.logging.");
     }
 
-    private static String place(StackWalker.StackFrame frame) {
+    private static String sourceLocation(StackWalker.StackFrame frame) {
         String className = frame.getClassName();
         int end = className.lastIndexOf('.');
         String packageName = end < 0 ? "" : className.substring(0, end);

@@ -22,10 +22,10 @@ import java.util.function.Supplier;
  * start with {@code plinth_}.
  */
 public final class Metrics {
-    private final Map<String, Family> families = new ConcurrentSkipListMap<>();
+    private final Map<String, MetricFamily> families = new ConcurrentSkipListMap<>();
 
     /**
-     * The registrations from {@link #beforeReading} that have not run yet. Guarded by the list's
+     * The registrations from {@link #registerLazily} that have not run yet. Guarded by the list's
      * own lock.
      */
     private final List<Runnable> deferred = new ArrayList<>(0);
@@ -34,7 +34,7 @@ public final class Metrics {
      * Runs a registration just before the metrics are next read. That saves work, because the
      * metrics of most keyspaces are never read.
      */
-    public void beforeReading(Runnable registration) {
+    public void registerLazily(Runnable registration) {
         synchronized (deferred) {
             deferred.add(registration);
         }
@@ -47,24 +47,27 @@ public final class Metrics {
 
     /** Registers a counter whose value a function returns. */
     public void counter(String name, String help, DoubleSupplier value) {
-        family(name, Family.Type.COUNTER, help, List.of(), Counter::new).put(new Sampled(value));
+        family(name, MetricFamily.Type.COUNTER, help, List.of(), Counter::new)
+                .put(new Sampled(value));
     }
 
     /**
-     * Registers a counter that newer versions of etcd have removed. It is exported only while
-     * {@code exists} says that the member runs as a version that has it.
+     * Registers a counter that newer versions of etcd have removed. {@code isExported} says whether
+     * the member currently runs as a version that still has it.
      */
-    public void formerCounter(
-            String name, String help, BooleanSupplier exists, DoubleSupplier value) {
-        family(name, Family.Type.COUNTER, help, List.of(), Counter::new)
-                .keptBy(() ->
-                        exists.getAsBoolean() ? Map.of(List.of(), new Sampled(value)) : Map.of());
+    public void legacyCounter(
+            String name, String help, BooleanSupplier isExported, DoubleSupplier value) {
+        family(name, MetricFamily.Type.COUNTER, help, List.of(), Counter::new)
+                .readSeriesFrom(() ->
+                        isExported.getAsBoolean()
+                                ? Map.of(List.of(), new Sampled(value))
+                                : Map.of());
     }
 
     /** Registers a counter with labels. */
     public Labeled<Counter> counters(String name, String help, String... labelNames) {
         return new Labeled<>(
-                family(name, Family.Type.COUNTER, help, List.of(labelNames), Counter::new),
+                family(name, MetricFamily.Type.COUNTER, help, List.of(labelNames), Counter::new),
                 Counter.class);
     }
 
@@ -75,21 +78,21 @@ public final class Metrics {
 
     /** Registers a gauge whose value a function returns. */
     public void gauge(String name, String help, DoubleSupplier value) {
-        family(name, Family.Type.GAUGE, help, List.of(), Gauge::new).put(new Sampled(value));
+        family(name, MetricFamily.Type.GAUGE, help, List.of(), Gauge::new).put(new Sampled(value));
     }
 
     /** Registers a gauge with labels. */
     public Labeled<Gauge> gauges(String name, String help, String... labelNames) {
         return new Labeled<>(
-                family(name, Family.Type.GAUGE, help, List.of(labelNames), Gauge::new),
+                family(name, MetricFamily.Type.GAUGE, help, List.of(labelNames), Gauge::new),
                 Gauge.class);
     }
 
     /** Registers a gauge with one label. The function returns the gauge's values by label value. */
     public void gauges(
             String name, String help, String labelName, Supplier<Map<String, Double>> values) {
-        family(name, Family.Type.GAUGE, help, List.of(labelName), Gauge::new)
-                .keptBy(() -> {
+        family(name, MetricFamily.Type.GAUGE, help, List.of(labelName), Gauge::new)
+                .readSeriesFrom(() -> {
                     Map<List<String>, Series> series = new LinkedHashMap<>();
                     values.get()
                             .forEach((label, value) ->
@@ -107,8 +110,8 @@ public final class Metrics {
             String help,
             List<String> labelNames,
             Supplier<Map<List<String>, Double>> values) {
-        family(name, Family.Type.GAUGE, help, labelNames, Gauge::new)
-                .keptBy(() -> {
+        family(name, MetricFamily.Type.GAUGE, help, labelNames, Gauge::new)
+                .readSeriesFrom(() -> {
                     Map<List<String>, Series> series = new LinkedHashMap<>();
                     values.get()
                             .forEach((labels, value) ->
@@ -131,30 +134,30 @@ public final class Metrics {
         return new Labeled<>(
                 family(
                         name,
-                        Family.Type.HISTOGRAM,
+                        MetricFamily.Type.HISTOGRAM,
                         help,
                         List.of(labelNames),
                         () -> new Histogram(buckets)),
                 Histogram.class);
     }
 
-    private Family family(
+    private MetricFamily family(
             String name,
-            Family.Type type,
+            MetricFamily.Type type,
             String help,
             List<String> labelNames,
-            Supplier<Series> maker) {
-        Family family =
+            Supplier<Series> seriesFactory) {
+        MetricFamily family =
                 families.computeIfAbsent(
-                        name, _ -> new Family(name, type, help, labelNames, maker));
-        if (!family.isSame(type, labelNames)) {
+                        name, _ -> new MetricFamily(name, type, help, labelNames, seriesFactory));
+        if (!family.hasTypeAndLabels(type, labelNames)) {
             throw new IllegalArgumentException(name + " is registered as another metric");
         }
         return family;
     }
 
     /** All metrics, sorted by name. */
-    Collection<Family> families() {
+    Collection<MetricFamily> families() {
         synchronized (deferred) {
             deferred.forEach(Runnable::run);
             deferred.clear();

@@ -12,8 +12,8 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
 /**
- * Metrics about the process from the kernel and the JVM, read on request. A metric that Go programs
- * have too has the same name here. There are no {@code go_} metrics; those of the JVM start with
+ * Metrics about the process from the kernel and the JVM, read on request. Where Go programs have
+ * the same metric, it has their name. There are no {@code go_} metrics; those of the JVM start with
  * {@code jvm_}.
  */
 public final class ProcessMetrics {
@@ -41,7 +41,9 @@ public final class ProcessMetrics {
         metrics.counter(
                 "process_cpu_seconds_total",
                 "Total user and system CPU time spent in seconds.",
-                () -> (stat(USER_TICKS) + stat(SYSTEM_TICKS)) / CLOCK_TICKS_PER_SECOND);
+                () ->
+                        (readStatField(USER_TICKS) + readStatField(SYSTEM_TICKS))
+                                / CLOCK_TICKS_PER_SECOND);
         metrics.gauge(
                 "process_resident_memory_bytes",
                 "Resident memory size in bytes.",
@@ -49,11 +51,11 @@ public final class ProcessMetrics {
         metrics.gauge(
                 "process_virtual_memory_bytes",
                 "Virtual memory size in bytes.",
-                () -> stat(VIRTUAL_BYTES));
+                () -> readStatField(VIRTUAL_BYTES));
         metrics.gauge(
                 "process_virtual_memory_max_bytes",
                 "Maximum amount of virtual memory available in bytes.",
-                () -> limit("Max address space"));
+                () -> readSoftLimit("Max address space"));
         metrics.gauge(
                 "process_start_time_seconds",
                 "Start time of the process since unix epoch in seconds.",
@@ -65,20 +67,20 @@ public final class ProcessMetrics {
             metrics.gauge(
                     name,
                     "Maximum number of open file descriptors.",
-                    () -> limit("Max open files"));
+                    () -> readSoftLimit("Max open files"));
         }
         metrics.counter(
                 "process_network_receive_bytes_total",
                 "Number of bytes received by the process over the network.",
-                () -> network(RECEIVED_BYTES));
+                () -> sumNetworkColumn(RECEIVED_BYTES));
         metrics.counter(
                 "process_network_transmit_bytes_total",
                 "Number of bytes sent by the process over the network.",
-                () -> network(SENT_BYTES));
-        virtualMachine(metrics);
+                () -> sumNetworkColumn(SENT_BYTES));
+        registerJvmMetrics(metrics);
     }
 
-    private static void virtualMachine(Metrics metrics) {
+    private static void registerJvmMetrics(Metrics metrics) {
         Labeled<Gauge> version =
                 metrics.gauges(
                         "jvm_info", "1; which virtual machine runs this.", "version", "vendor");
@@ -113,10 +115,10 @@ public final class ProcessMetrics {
         return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
     }
 
-    private static double sumOverCollectors(ToDoubleFunction<GarbageCollectorMXBean> of) {
+    private static double sumOverCollectors(ToDoubleFunction<GarbageCollectorMXBean> valueOf) {
         double sum = 0;
         for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
-            sum += of.applyAsDouble(collector);
+            sum += valueOf.applyAsDouble(collector);
         }
         return sum;
     }
@@ -129,7 +131,7 @@ public final class ProcessMetrics {
         }
     }
 
-    private static double stat(int field) {
+    private static double readStatField(int field) {
         String stat = readProcFile("stat");
         String[] fields = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
         return fields.length > field ? Double.parseDouble(fields[field]) : 0;
@@ -154,10 +156,10 @@ public final class ProcessMetrics {
 
     /** How many files the process may open. 0 if that is unknown. */
     public static long filesMax() {
-        return (long) limit("Max open files");
+        return (long) readSoftLimit("Max open files");
     }
 
-    private static double limit(String name) {
+    private static double readSoftLimit(String name) {
         for (String line : readProcFile("limits").split("\n", -1)) {
             if (line.startsWith(name)) {
                 String[] words = line.substring(name.length()).strip().split("\\s+");
@@ -168,7 +170,7 @@ public final class ProcessMetrics {
     }
 
     /** Sum of all network interfaces in this namespace except loopback, like Go's library. */
-    private static double network(int column) {
+    private static double sumNetworkColumn(int column) {
         double sum = 0;
         for (String line : readProcFile("net/dev").split("\n", -1)) {
             int colon = line.indexOf(':');

@@ -40,8 +40,8 @@ import java.util.zip.GZIPOutputStream;
 public final class RotatingFile extends OutputStream {
     private static final DateTimeFormatter STAMP =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH-mm-ss.SSS");
-    private static final String COMPRESSED = ".gz";
-    private static final Set<PosixFilePermission> OWNER_ALONE =
+    private static final String GZIP_SUFFIX = ".gz";
+    private static final Set<PosixFilePermission> OWNER_ONLY =
             PosixFilePermissions.fromString("rw-------");
 
     private final Path file;
@@ -71,7 +71,7 @@ public final class RotatingFile extends OutputStream {
         int dot = name.lastIndexOf('.');
         prefix = (dot < 0 ? name : name.substring(0, dot)) + "-";
         suffix = dot < 0 ? "" : name.substring(dot);
-        out = open(this.file, OWNER_ALONE, StandardOpenOption.APPEND);
+        out = open(this.file, OWNER_ONLY, StandardOpenOption.APPEND);
         size = Files.size(this.file);
     }
 
@@ -110,16 +110,16 @@ public final class RotatingFile extends OutputStream {
                         PosixFilePermissions.asFileAttribute(permissions)));
     }
 
-    /** Renames the file now to a name with the current time, and begins a new one. */
+    /** Adds the current time to the file's name, and begins a new file. */
     public void rotate() throws IOException {
         out.close();
-        Set<PosixFilePermission> permissions = OWNER_ALONE;
-        Path aside = file.resolveSibling(prefix + stamp(clock.instant()) + suffix);
+        Set<PosixFilePermission> permissions = OWNER_ONLY;
+        Path rotatedFile = file.resolveSibling(prefix + stamp(clock.instant()) + suffix);
         try {
             // An operator may have allowed a group to read the log, so the next file gets the same
             // permissions.
             permissions = Files.getPosixFilePermissions(file);
-            Files.move(file, aside);
+            Files.move(file, rotatedFile);
         } catch (FileAlreadyExistsException _) {
             // There were two rotations within a millisecond. The file continues to grow, and
             // nothing is overwritten.
@@ -129,7 +129,7 @@ public final class RotatingFile extends OutputStream {
             out = open(file, permissions, StandardOpenOption.APPEND);
             size = Files.size(file);
         }
-        background.execute(this::clearUp);
+        background.execute(this::cleanUpRotatedFiles);
     }
 
     private String stamp(Instant instant) {
@@ -137,20 +137,20 @@ public final class RotatingFile extends OutputStream {
     }
 
     /** Deletes old files above the limits and compresses the others if requested. */
-    private synchronized void clearUp() {
+    private synchronized void cleanUpRotatedFiles() {
         try {
-            List<Path> aside = listRotatedFiles();
-            Instant oldest = clock.instant().minus(Duration.ofDays(rotation.ageDaysMax()));
-            String oldestName = prefix + stamp(oldest);
-            for (int i = 0; i < aside.size(); i++) {
-                Path path = aside.get(i);
+            List<Path> rotatedFiles = listRotatedFiles();
+            Instant cutoff = clock.instant().minus(Duration.ofDays(rotation.ageDaysMax()));
+            String cutoffName = prefix + stamp(cutoff);
+            for (int i = 0; i < rotatedFiles.size(); i++) {
+                Path path = rotatedFiles.get(i);
                 boolean isTooMany = rotation.backupsMax() > 0 && i >= rotation.backupsMax();
                 boolean isTooOld =
                         rotation.ageDaysMax() > 0
-                                && path.getFileName().toString().compareTo(oldestName) < 0;
+                                && path.getFileName().toString().compareTo(cutoffName) < 0;
                 if (isTooMany || isTooOld) {
                     Files.deleteIfExists(path);
-                } else if (rotation.isCompressed() && !path.toString().endsWith(COMPRESSED)) {
+                } else if (rotation.isCompressed() && !path.toString().endsWith(GZIP_SUFFIX)) {
                     compress(path);
                 }
             }
@@ -171,21 +171,22 @@ public final class RotatingFile extends OutputStream {
 
     private boolean isRotatedFile(Path path) {
         String name = path.getFileName().toString();
-        String plain =
-                name.endsWith(COMPRESSED)
-                        ? name.substring(0, name.length() - COMPRESSED.length())
+        String nameWithoutGz =
+                name.endsWith(GZIP_SUFFIX)
+                        ? name.substring(0, name.length() - GZIP_SUFFIX.length())
                         : name;
-        if (!plain.startsWith(prefix) || !plain.endsWith(suffix)) {
+        if (!nameWithoutGz.startsWith(prefix) || !nameWithoutGz.endsWith(suffix)) {
             return false;
         }
-        int end = plain.length() - suffix.length();
+        int end = nameWithoutGz.length() - suffix.length();
         return end >= prefix.length()
-                && plain.substring(prefix.length(), end)
+                && nameWithoutGz
+                        .substring(prefix.length(), end)
                         .matches("\\d{4}-\\d\\d-\\d\\dT\\d\\d-\\d\\d-\\d\\d\\.\\d{3}");
     }
 
     private static void compress(Path path) throws IOException {
-        Path compressed = path.resolveSibling(path.getFileName() + COMPRESSED);
+        Path compressed = path.resolveSibling(path.getFileName() + GZIP_SUFFIX);
         Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
         try (OutputStream to =
                 new GZIPOutputStream(

@@ -14,7 +14,8 @@ import java.util.HexFormat;
 /**
  * Turns keys and names into text that is safe in a terminal, a log and a web page. Printable
  * characters stay. Every other byte becomes {@code \xNN}: control characters, invisible ones, those
- * that change the direction of text, and invalid UTF-8. A backslash is doubled, so nothing is lost.
+ * that change the direction of text, and invalid UTF-8. A backslash is doubled, so {@link
+ * #unescape} can restore the original bytes.
  */
 public final class SafeText {
     private static final HexFormat HEX = HexFormat.of();
@@ -76,7 +77,7 @@ public final class SafeText {
      * Converts a text from {@link #of} back to the key's bytes. A backslash that begins no escape
      * stands for itself.
      */
-    public static byte[] bytes(String text) {
+    public static byte[] unescape(String text) {
         byte[] in = text.getBytes(UTF_8);
         ByteArrayOutputStream key = new ByteArrayOutputStream(in.length);
         int at = 0;
@@ -84,7 +85,7 @@ public final class SafeText {
             if (in[at] == '\\' && at + 1 < in.length && in[at + 1] == '\\') {
                 key.write('\\');
                 at += 2;
-            } else if (isEscape(in, at)) {
+            } else if (isHexEscape(in, at)) {
                 key.write(
                         HexFormat.fromHexDigit(in[at + 2]) << 4
                                 | HexFormat.fromHexDigit(in[at + 3]));
@@ -96,7 +97,7 @@ public final class SafeText {
         return key.toByteArray();
     }
 
-    private static boolean isEscape(byte[] in, int at) {
+    private static boolean isHexEscape(byte[] in, int at) {
         return in[at] == '\\'
                 && at + 3 < in.length
                 && in[at + 1] == 'x'

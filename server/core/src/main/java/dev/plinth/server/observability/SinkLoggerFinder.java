@@ -12,9 +12,9 @@ import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Provides our loggers to the JDK. So everything that the lower modules, such as the page store,
- * log through {@link System.Logger}, and that Netty and gRPC log through {@code java.util.logging},
- * ends up in the same log.
+ * Provides our loggers to the JDK, so that all output ends up in one log. The lower modules, such
+ * as the page store, log through {@link System.Logger}. Netty and gRPC log through {@code
+ * java.util.logging}.
  *
  * <p>The JDK creates this object itself, once per process, so the sink must be a static constant.
  * It is the only global object of the server.

@@ -14,23 +14,23 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Queues the finished tracing spans of calls, and exports them in batches to the OpenTelemetry
- * collector. It counts the spans that find no room and those that the collector does not take, and
- * logs their number once the collector takes spans again. No call waits for it. Thread-safe.
+ * collector. It drops and counts spans if the queue is full or an export fails, and logs their
+ * number after the next successful export. No call waits for it. Thread-safe.
  */
 final class SpanQueue implements SpanProcessor {
     static final int WAITING_MAX = 2048;
 
-    private final Semaphore room = new Semaphore(WAITING_MAX);
+    private final Semaphore freeSlots = new Semaphore(WAITING_MAX);
     private final AtomicLong dropped = new AtomicLong();
-    private final AtomicLong reported = new AtomicLong();
-    private final SpanProcessor batches;
+    private final AtomicLong reportedDrops = new AtomicLong();
+    private final SpanProcessor batchProcessor;
     private final Log log;
 
     SpanQueue(SpanExporter collector, Log log) {
         this.log = log;
         // The library's queue would drop spans without telling how many. So make it large enough
         // never to fill up, and let the semaphore set the limit.
-        this.batches =
+        this.batchProcessor =
                 BatchSpanProcessor.builder(new Exporter(collector))
                         .setMaxQueueSize(2 * WAITING_MAX)
                         .build();
@@ -42,8 +42,8 @@ final class SpanQueue implements SpanProcessor {
 
     @Override
     public void onEnd(ReadableSpan span) {
-        if (room.tryAcquire()) {
-            batches.onEnd(span);
+        if (freeSlots.tryAcquire()) {
+            batchProcessor.onEnd(span);
         } else {
             dropped.incrementAndGet();
         }
@@ -64,21 +64,21 @@ final class SpanQueue implements SpanProcessor {
 
     @Override
     public CompletableResultCode forceFlush() {
-        return batches.forceFlush();
+        return batchProcessor.forceFlush();
     }
 
     @Override
     public CompletableResultCode shutdown() {
-        return batches.shutdown();
+        return batchProcessor.shutdown();
     }
 
-    private void exported(int spans, boolean isSuccess) {
+    private void onExportDone(int spans, boolean isSuccess) {
         if (!isSuccess) {
             dropped.addAndGet(spans);
             return;
         }
         long all = dropped.get();
-        long unreported = all - reported.getAndAccumulate(all, Math::max);
+        long unreported = all - reportedDrops.getAndAccumulate(all, Math::max);
         if (unreported > 0) {
             log.warn(
                     "tracing has dropped spans, because the collector was slow or unreachable",
@@ -97,9 +97,9 @@ final class SpanQueue implements SpanProcessor {
         @Override
         public CompletableResultCode export(Collection<SpanData> batch) {
             int spans = batch.size();
-            room.release(spans);
+            freeSlots.release(spans);
             CompletableResultCode result = collector.export(batch);
-            return result.whenComplete(() -> exported(spans, result.isSuccess()));
+            return result.whenComplete(() -> onExportDone(spans, result.isSuccess()));
         }
 
         @Override

@@ -1,7 +1,7 @@
 package dev.plinth.server.observability;
 
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.GrpcChannels;
+import dev.plinth.server.outbound.GrpcChannelFactory;
 import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import io.grpc.CallOptions;
@@ -59,11 +59,11 @@ public final class SpanSenders implements GrpcSenderProvider {
         private final Duration timeout;
 
         Sender(GrpcSenderConfig config) {
-            GrpcChannels channels =
-                    new GrpcChannels(
+            GrpcChannelFactory channels =
+                    new GrpcChannelFactory(
                             List.of(Endpoint.of(config.getEndpoint().toString())),
                             RouteResolver.of(System.getenv()),
-                            Sockets.ofSelector(CONNECT_MILLIS),
+                            Sockets.forNio(CONNECT_MILLIS),
                             /* tls= */ null);
             RetryPolicy retries = config.getRetryPolicy();
             channel =
@@ -81,8 +81,8 @@ public final class SpanSenders implements GrpcSenderProvider {
                     MethodDescriptor.<MessageWriter, byte[]>newBuilder()
                             .setType(MethodDescriptor.MethodType.UNARY)
                             .setFullMethodName(config.getFullMethodName())
-                            .setRequestMarshaller(Batches.INSTANCE)
-                            .setResponseMarshaller(Acknowledgements.INSTANCE)
+                            .setRequestMarshaller(BatchMarshaller.INSTANCE)
+                            .setResponseMarshaller(ResponseMarshaller.INSTANCE)
                             .build();
         }
 
@@ -90,13 +90,13 @@ public final class SpanSenders implements GrpcSenderProvider {
         public void send(
                 MessageWriter batch,
                 Consumer<GrpcResponse> onResponse,
-                Consumer<Throwable> failed) {
+                Consumer<Throwable> onError) {
             ClientCall<MessageWriter, byte[]> call =
                     channel.newCall(
                             method,
                             CallOptions.DEFAULT.withDeadlineAfter(
                                     timeout.toNanos(), TimeUnit.NANOSECONDS));
-            call.start(new Response(onResponse), new Metadata());
+            call.start(new ResponseListener(onResponse), new Metadata());
             try {
                 call.sendMessage(batch);
                 call.halfClose();
@@ -104,7 +104,7 @@ public final class SpanSenders implements GrpcSenderProvider {
                 call.request(2);
             } catch (RuntimeException e) {
                 call.cancel("a batch cannot be sent", e);
-                failed.accept(e);
+                onError.accept(e);
             }
         }
 
@@ -152,11 +152,11 @@ public final class SpanSenders implements GrpcSenderProvider {
         return duration.toMillis() / 1000.0 + "s";
     }
 
-    private static final class Response extends ClientCall.Listener<byte[]> {
+    private static final class ResponseListener extends ClientCall.Listener<byte[]> {
         private final Consumer<GrpcResponse> onResponse;
         private byte[] message = new byte[0];
 
-        Response(Consumer<GrpcResponse> onResponse) {
+        ResponseListener(Consumer<GrpcResponse> onResponse) {
             this.onResponse = onResponse;
         }
 
@@ -190,7 +190,7 @@ public final class SpanSenders implements GrpcSenderProvider {
     }
 
     /** Serializes a batch immediately, because the exporter reuses its memory. */
-    private enum Batches implements Marshaller<MessageWriter> {
+    private enum BatchMarshaller implements Marshaller<MessageWriter> {
         INSTANCE;
 
         @Override
@@ -210,7 +210,7 @@ public final class SpanSenders implements GrpcSenderProvider {
         }
     }
 
-    private enum Acknowledgements implements Marshaller<byte[]> {
+    private enum ResponseMarshaller implements Marshaller<byte[]> {
         INSTANCE;
 
         @Override

@@ -20,7 +20,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Tracing implements AutoCloseable {
     private static final double MILLION = 1e6;
-    private static final long LAST_EXPORT_MILLIS = 2000;
+    private static final long FINAL_EXPORT_TIMEOUT_MILLIS = 2000;
 
     private final SdkTracerProvider provider;
     private final SpanQueue queue;
@@ -52,7 +52,7 @@ public final class Tracing implements AutoCloseable {
                         .setSampler(
                                 Sampler.parentBased(
                                         Sampler.traceIdRatioBased(
-                                                settings.sampledOfAMillion() / MILLION)))
+                                                settings.samplesPerMillion() / MILLION)))
                         .addSpanProcessor(queue)
                         .build(),
                 queue);
@@ -63,15 +63,18 @@ public final class Tracing implements AutoCloseable {
         return queue.dropped();
     }
 
-    /** Returns a meter that creates a span for each call of a method. */
-    public Meter of(MethodDescriptor<?, ?> method) {
+    /**
+     * Returns a hook that creates a span for each call of a method. {@link Meter} is Plinth's type,
+     * not OpenTelemetry's.
+     */
+    public Meter meterFor(MethodDescriptor<?, ?> method) {
         return new CallSpans(provider.get("dev.plinth.server"), method.getFullMethodName());
     }
 
     /** Exports the remaining spans, if the collector accepts them within two seconds. */
     @Override
     public void close() {
-        var _ = provider.shutdown().join(LAST_EXPORT_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = provider.shutdown().join(FINAL_EXPORT_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private record MemberClock(Clock clock) implements io.opentelemetry.sdk.common.Clock {

@@ -21,7 +21,7 @@ public record Route(Access access, @Nullable String flag, List<String> paths) {
     }
 
     /** A route that is only enabled by a flag. */
-    public static Route with(String flag, Access access, String... paths) {
+    public static Route enabledBy(String flag, Access access, String... paths) {
         return new Route(access, flag, List.of(paths));
     }
 

@@ -11,19 +11,20 @@ import org.jspecify.annotations.Nullable;
  * within the read or flush that needs them, and reusing one runs far less code than Netty's
  * allocator.
  *
- * <p>A buffer that is still in use when the loan ends stays with its user. It may be mostly empty,
- * which wastes memory, so that connection then has to do without loans for a while.
+ * <p>A <em>loan</em> lasts from {@link #begin} to {@link #end}. If the buffer is still in use then,
+ * its user keeps it. That wastes memory if the buffer is mostly empty, so the connection's next
+ * loans are refused for a while.
  */
 public final class BufferLoan {
     /** The size of each buffer, which is the most that a TLS record holds. */
-    public static final int BYTES = 16 << 10;
+    public static final int BUFFER_BYTES = 16 << 10;
 
     /** How many loans are refused after a buffer did not come back. */
-    static final int REFUSALS = 64;
+    static final int REFUSALS_AFTER_KEPT_BUFFER = 64;
 
     private static final int SPARE_MAX = 8;
 
-    private static final FastThreadLocal<ArrayDeque<ByteBuf>> SPARE =
+    private static final FastThreadLocal<ArrayDeque<ByteBuf>> SPARE_BUFFERS =
             new FastThreadLocal<>() {
                 @Override
                 protected ArrayDeque<ByteBuf> initialValue() {
@@ -36,10 +37,10 @@ public final class BufferLoan {
                 }
             };
 
-    private @Nullable ByteBuf lent;
+    private @Nullable ByteBuf lentBuffer;
 
     /** How many of the next loans are still refused. */
-    private int refusals;
+    private int refusalsLeft;
 
     BufferLoan() {}
 
@@ -50,33 +51,33 @@ public final class BufferLoan {
      *     loan ended
      */
     @Nullable ByteBuf begin(ByteBufAllocator allocator) {
-        if (lent != null) {
+        if (lentBuffer != null) {
             return null;
         }
-        if (refusals > 0) {
-            refusals--;
+        if (refusalsLeft > 0) {
+            refusalsLeft--;
             return null;
         }
-        ByteBuf spare = SPARE.get().pollLast();
-        ByteBuf buffer = spare == null ? allocator.directBuffer(BYTES) : spare.clear();
-        lent = buffer;
+        ByteBuf spare = SPARE_BUFFERS.get().pollLast();
+        ByteBuf buffer = spare == null ? allocator.directBuffer(BUFFER_BYTES) : spare.clear();
+        lentBuffer = buffer;
         // One reference is the user's. The other keeps the buffer for end().
         return buffer.retain();
     }
 
     /** Ends the loan, if there is one. */
     void end() {
-        ByteBuf buffer = lent;
+        ByteBuf buffer = lentBuffer;
         if (buffer == null) {
             return;
         }
-        lent = null;
-        ArrayDeque<ByteBuf> spare = SPARE.get();
+        lentBuffer = null;
+        ArrayDeque<ByteBuf> spare = SPARE_BUFFERS.get();
         if (buffer.refCnt() > 1) {
             // The user has not released the buffer yet, and keeps it.
-            refusals = REFUSALS;
+            refusalsLeft = REFUSALS_AFTER_KEPT_BUFFER;
             buffer.release();
-        } else if (buffer.capacity() == BYTES && spare.size() < SPARE_MAX) {
+        } else if (buffer.capacity() == BUFFER_BYTES && spare.size() < SPARE_MAX) {
             spare.addLast(buffer);
         } else {
             buffer.release();

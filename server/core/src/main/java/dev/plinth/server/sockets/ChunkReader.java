@@ -8,7 +8,9 @@ import java.io.IOException;
  * allocates, and ignores chunk extensions and trailers.
  */
 public final class ChunkReader {
-    /** What {@link #next} returns once the last chunk has been reached, which ends the body. */
+    /**
+     * What {@link #skipToData} returns once the last chunk has been reached, which ends the body.
+     */
     public static final int END = -1;
 
     private static final int LINE_BYTES_MAX = 4096;
@@ -26,8 +28,8 @@ public final class ChunkReader {
     private long dataLeft;
 
     /**
-     * How many bytes of line ends and of the size line have been read since the previous chunk's
-     * data.
+     * The bytes read since the previous chunk's data: the line break after it, and the next size
+     * line.
      */
     private int lineBytes;
 
@@ -38,7 +40,7 @@ public final class ChunkReader {
      *     {@link #END}
      * @throws IOException if the body is not made of chunks
      */
-    public int next(ByteBuf in) throws IOException {
+    public int skipToData(ByteBuf in) throws IOException {
         while (expecting != Expecting.NOTHING && in.isReadable()) {
             if (expecting == Expecting.DATA) {
                 int bytes = (int) Math.min(dataLeft, in.readableBytes());
@@ -50,7 +52,7 @@ public final class ChunkReader {
             if (++lineBytes > LINE_BYTES_MAX) {
                 throw new IOException("the line before an HTTP chunk is too long");
             }
-            expecting = after(in.readUnsignedByte());
+            expecting = nextState(in.readUnsignedByte());
         }
         return expecting == Expecting.NOTHING ? END : 0;
     }
@@ -59,24 +61,24 @@ public final class ChunkReader {
      * Parses one byte between the data of two chunks, and returns the next state. The digits of the
      * size go into {@link #dataLeft}.
      */
-    private Expecting after(int next) throws IOException {
+    private Expecting nextState(int nextByte) throws IOException {
         if (expecting == Expecting.LINE_END) {
-            if (next != '\r' && next != '\n') {
+            if (nextByte != '\r' && nextByte != '\n') {
                 throw new IOException("an HTTP chunk is longer than it has declared");
             }
-            return next == '\n' ? Expecting.FIRST_DIGIT : Expecting.LINE_END;
+            return nextByte == '\n' ? Expecting.FIRST_DIGIT : Expecting.LINE_END;
         }
         if (expecting != Expecting.REST_OF_LINE) {
-            int digit = Character.digit(next, 16);
+            int digit = Character.digit(nextByte, 16);
             if (digit >= 0 && dataLeft <= Long.MAX_VALUE >> 4) {
                 dataLeft = dataLeft << 4 | digit;
                 return Expecting.DIGIT;
             }
-            if (expecting == Expecting.FIRST_DIGIT || "\r\n; \t".indexOf(next) < 0) {
+            if (expecting == Expecting.FIRST_DIGIT || "\r\n; \t".indexOf(nextByte) < 0) {
                 throw new IOException("an HTTP chunk has an invalid size");
             }
         }
-        if (next != '\n') {
+        if (nextByte != '\n') {
             return Expecting.REST_OF_LINE;
         }
         // A chunk of size 0 ends the body.

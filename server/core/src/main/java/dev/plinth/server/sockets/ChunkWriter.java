@@ -17,9 +17,14 @@ public final class ChunkWriter {
      * Room for the longest line that gives a chunk's size: eight hexadecimal digits and the line
      * end.
      */
-    private static final int HEAD_BYTES = 2 * Integer.BYTES + LINE_END_BYTES;
+    private static final int SIZE_LINE_BYTES_MAX = 2 * Integer.BYTES + LINE_END_BYTES;
 
     private final ChannelHandlerContext codec;
+
+    /**
+     * Lends one of the event loop's reusable buffers until the next flush, which saves an
+     * allocation.
+     */
     private final BufferLoan loan = new BufferLoan();
 
     /**
@@ -37,24 +42,29 @@ public final class ChunkWriter {
     }
 
     /** A buffer for the data of a chunk. It has room for at least {@code bytes}, and can grow. */
-    public ByteBuf begin(int bytes) {
-        int capacity = HEAD_BYTES + bytes + LINE_END_BYTES;
-        ByteBuf lent = capacity <= BufferLoan.BYTES ? loan.begin(codec.alloc()) : null;
+    public ByteBuf newChunkBuffer(int bytes) {
+        int capacity = SIZE_LINE_BYTES_MAX + bytes + LINE_END_BYTES;
+        ByteBuf lent = capacity <= BufferLoan.BUFFER_BYTES ? loan.begin(codec.alloc()) : null;
         ByteBuf chunk = lent == null ? codec.alloc().ioBuffer(capacity) : lent;
-        return chunk.setIndex(HEAD_BYTES, HEAD_BYTES);
+        return chunk.setIndex(SIZE_LINE_BYTES_MAX, SIZE_LINE_BYTES_MAX);
     }
 
-    /** Whether {@code bytes} more fit into a buffer from {@link #begin} without making it grow. */
+    /**
+     * Whether {@code bytes} more fit into a buffer from {@link #newChunkBuffer} without making it
+     * grow.
+     */
     public static boolean hasRoom(ByteBuf chunk, int bytes) {
         return chunk.writableBytes() - LINE_END_BYTES >= bytes;
     }
 
     /**
-     * Writes a buffer from {@link #begin}, which must not be empty: that would end the response.
+     * Writes a buffer from {@link #newChunkBuffer}, which must not be empty: that would end the
+     * response.
      */
     public void write(ByteBuf chunk, ChannelPromise promise) {
-        // Write the size line backwards into the room that begin() has left before the data.
-        int start = HEAD_BYTES - LINE_END_BYTES;
+        // Write the size line backwards into the room that newChunkBuffer() has left before the
+        // data.
+        int start = SIZE_LINE_BYTES_MAX - LINE_END_BYTES;
         chunk.setShort(start, LINE_END);
         for (int rest = chunk.readableBytes(); rest != 0; rest >>>= 4) {
             chunk.setByte(--start, Character.forDigit(rest & 0xF, 16));

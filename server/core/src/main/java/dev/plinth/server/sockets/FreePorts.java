@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * ephemeral range, so no outgoing connection takes one while its server is down.
  */
 public final class FreePorts implements AutoCloseable {
-    private static final int BEGIN = 10_000;
-    private static final int END = 32_768;
+    private static final int PORT_RANGE_START = 10_000;
+    private static final int PORT_RANGE_END = 32_768;
     private static final int ATTEMPTS = 1_000;
 
     private final int first;
@@ -41,13 +41,21 @@ public final class FreePorts implements AutoCloseable {
     public static FreePorts reserve(int count) throws IOException {
         for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
             FreePorts ports =
-                    tryReserve(ThreadLocalRandom.current().nextInt(BEGIN, END - count), count);
+                    tryReserve(
+                            ThreadLocalRandom.current()
+                                    .nextInt(PORT_RANGE_START, PORT_RANGE_END - count),
+                            count);
             if (ports != null) {
                 return ports;
             }
         }
         throw new IOException(
-                "no " + count + " adjacent ports are free between " + BEGIN + " and " + END);
+                "no "
+                        + count
+                        + " adjacent ports are free between "
+                        + PORT_RANGE_START
+                        + " and "
+                        + PORT_RANGE_END);
     }
 
     /** Returns null if one of these ports is reserved or in use. */

@@ -27,22 +27,22 @@ public final class ListeningSocket implements AutoCloseable {
 
     /** Adds the handlers of an accepted connection, on its event loop. */
     @FunctionalInterface
-    public interface Setup {
+    public interface ConnectionInitializer {
         /** Closes each connection at once. */
-        Setup CLOSE =
+        ConnectionInitializer CLOSE =
                 connection -> {
                     var _ = connection.close();
                 };
 
-        void begin(Channel connection) throws IOException;
+        void initialize(Channel connection) throws IOException;
     }
 
     private final Channel channel;
-    private final AtomicReference<Setup> setup;
+    private final AtomicReference<ConnectionInitializer> initializer;
 
-    private ListeningSocket(Channel channel, AtomicReference<Setup> setup) {
+    private ListeningSocket(Channel channel, AtomicReference<ConnectionInitializer> initializer) {
         this.channel = channel;
-        this.setup = setup;
+        this.initializer = initializer;
     }
 
     /**
@@ -66,23 +66,24 @@ public final class ListeningSocket implements AutoCloseable {
     }
 
     private static ListeningSocket open(
-            ServerBootstrap bootstrap, Function<ServerBootstrap, ChannelFuture> opening)
+            ServerBootstrap bootstrap, Function<ServerBootstrap, ChannelFuture> bindOrRegister)
             throws IOException {
-        AtomicReference<Setup> setup = new AtomicReference<>(Setup.CLOSE);
+        AtomicReference<ConnectionInitializer> initializer =
+                new AtomicReference<>(ConnectionInitializer.CLOSE);
         bootstrap
                 .option(ChannelOption.AUTO_READ, false)
                 .childHandler(
                         new ChannelInitializer<Channel>() {
                             @Override
                             protected void initChannel(Channel connection) throws IOException {
-                                Objects.requireNonNull(setup.get()).begin(connection);
+                                Objects.requireNonNull(initializer.get()).initialize(connection);
                             }
                         });
-        ChannelFuture bound = opening.apply(bootstrap).awaitUninterruptibly();
+        ChannelFuture bound = bindOrRegister.apply(bootstrap).awaitUninterruptibly();
         if (!bound.isSuccess()) {
             throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
         }
-        return new ListeningSocket(bound.channel(), setup);
+        return new ListeningSocket(bound.channel(), initializer);
     }
 
     /** A socket that nobody can connect to. It gets its connections through {@link #serve}. */
@@ -90,21 +91,21 @@ public final class ListeningSocket implements AutoCloseable {
             EventLoopGroup loops, Class<? extends ServerChannel> type) {
         Channel channel = new ReflectiveChannelFactory<>(type).newChannel();
         loops.register(channel).syncUninterruptibly();
-        return new ListeningSocket(channel, new AtomicReference<>(Setup.CLOSE));
+        return new ListeningSocket(channel, new AtomicReference<>(ConnectionInitializer.CLOSE));
     }
 
     /** Treats a connection that another socket has just accepted as one of this socket's. */
     public void serve(Channel connection) throws IOException {
-        Objects.requireNonNull(setup.get()).begin(connection);
+        Objects.requireNonNull(initializer.get()).initialize(connection);
     }
 
     /** Accepts the waiting connections and all further ones. */
-    public void accept(Setup next) {
-        setup.set(next);
+    public void startAccepting(ConnectionInitializer newInitializer) {
+        initializer.set(newInitializer);
         channel.config().setAutoRead(true);
     }
 
-    /** Leaves further connections in the kernel's queue, until the next {@link #accept}. */
+    /** Leaves further connections in the kernel's queue, until the next {@link #startAccepting}. */
     public void pause() {
         channel.config().setAutoRead(false);
     }

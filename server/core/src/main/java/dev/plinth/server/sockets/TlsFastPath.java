@@ -18,9 +18,9 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the short messages of an established connection straight to BoringSSL's engine and back.
- * That spares them the queue, the promises and the buffers of {@link SslHandler}, which still
- * handles the handshake, the closing, long or split records, and all connections of the JDK's
+ * Passes the short messages of an established TLS connection directly to BoringSSL's engine. That
+ * avoids the queue, the promises and the buffers of {@link SslHandler}. The {@code SslHandler}
+ * still handles the handshake, the closing, long or split records, and all connections of the JDK's
  * engine.
  *
  * <pre>
@@ -38,14 +38,17 @@ public final class TlsFastPath {
     private static final int LENGTH_AT = 3;
     private static final byte APPLICATION_DATA = 23;
 
-    /** Leaves room in a loaned buffer for what encryption adds. */
-    private static final int PLAIN_BYTES_MAX = BufferLoan.BYTES - 512;
+    /**
+     * The longest message to encrypt here. With the overhead of TLS, it must fit into the reusable
+     * buffer that a {@link BufferLoan} lends.
+     */
+    private static final int PLAIN_BYTES_MAX = BufferLoan.BUFFER_BYTES - 512;
 
     /**
      * The handler's context while messages may bypass it; null before the end of the handshake, and
      * once the fast path is off.
      */
-    private @Nullable ChannelHandlerContext established;
+    private @Nullable ChannelHandlerContext handlerContext;
 
     private boolean isOff;
 
@@ -57,46 +60,46 @@ public final class TlsFastPath {
      * @param tls an {@link SslHandler}, or a handler that replaces itself with one
      */
     public static void addAround(ChannelHandler tls, ChannelPipeline pipeline) {
-        TlsFastPath records = new TlsFastPath();
-        pipeline.addLast(records.new Reader(), tls, records.new Writer());
+        TlsFastPath fastPath = new TlsFastPath();
+        pipeline.addLast(fastPath.new Reader(), tls, fastPath.new Writer());
     }
 
     /**
-     * Returns {@link #established}, after setting it if the handshake has just ended. Turns the
+     * Returns {@link #handlerContext}, after setting it if the handshake has just ended. Turns the
      * fast path off if the engine is not BoringSSL's.
      */
-    private @Nullable ChannelHandlerContext established(ChannelHandlerContext ctx) {
-        if (established == null && !isOff) {
+    private @Nullable ChannelHandlerContext handlerContextIfEstablished(ChannelHandlerContext ctx) {
+        if (handlerContext == null && !isOff) {
             ChannelHandlerContext tls = ctx.pipeline().context(SslHandler.class);
             if (tls != null && handler(tls).handshakeFuture().isSuccess()) {
                 isOff = !(handler(tls).engine() instanceof ReferenceCountedOpenSslEngine);
-                established = isOff ? null : tls;
+                handlerContext = isOff ? null : tls;
             }
         }
-        return established;
+        return handlerContext;
     }
 
     private void turnOff() {
         isOff = true;
-        established = null;
+        handlerContext = null;
     }
 
     private static SslHandler handler(ChannelHandlerContext tls) {
         return (SslHandler) tls.handler();
     }
 
-    private static boolean isShort(ByteBuf bytes, int bytesMax) {
+    private static boolean isShortAndDirect(ByteBuf bytes, int bytesMax) {
         return bytes.isReadable()
                 && bytes.readableBytes() <= bytesMax
                 && bytes.isDirect()
                 && bytes.isContiguous();
     }
 
-    private static ByteBuffer content(ByteBuf bytes) {
+    private static ByteBuffer readableView(ByteBuf bytes) {
         return bytes.internalNioBuffer(bytes.readerIndex(), bytes.readableBytes());
     }
 
-    private static ByteBuffer room(ByteBuf bytes) {
+    private static ByteBuffer writableView(ByteBuf bytes) {
         return bytes.internalNioBuffer(bytes.writerIndex(), bytes.writableBytes());
     }
 
@@ -107,28 +110,28 @@ public final class TlsFastPath {
     private final class Reader extends ChannelInboundHandlerAdapter {
         private final BufferLoan loan = new BufferLoan();
 
-        // How far the handler has got into a record: how many bytes it has of an incomplete header,
-        // and how many bytes of the body it still lacks. During a header, missingBytes collects the
-        // length. Both are 0 between records.
-        private int headerBytes;
-        private int missingBytes;
+        // The handler's position in the current record. Both fields are 0 between records. While a
+        // header is being read, missingBodyBytes accumulates its length field.
+        private int headerBytesSeen;
+        private int missingBodyBytes;
 
         /**
          * How many calls that pass data to the handler are in progress. On Netty's in-process
          * channels, they can be nested.
          */
-        private int passing;
+        private int handlerCallDepth;
 
         // Since the last channelReadComplete: whether data was passed to the handler, and whether
         // data was decrypted here.
-        private boolean hasPassed;
+        private boolean hasPassedToHandler;
         private boolean hasDecrypted;
 
         @Override
         public void channelRead(ChannelHandlerContext ctx, Object message) {
             if (!isOff && message instanceof ByteBuf in) {
-                ChannelHandlerContext tls = established(ctx);
-                ByteBuf plain = tls != null && isWhole(in) ? loan.begin(ctx.alloc()) : null;
+                ChannelHandlerContext tls = handlerContextIfEstablished(ctx);
+                ByteBuf plain =
+                        tls != null && canBypassHandler(in) ? loan.begin(ctx.alloc()) : null;
                 if (tls != null && plain != null) {
                     decrypt(in, plain, tls);
                     if (!in.isReadable()) {
@@ -136,14 +139,14 @@ public final class TlsFastPath {
                         return;
                     }
                 }
-                follow(in);
+                trackRecordBoundaries(in);
             }
-            hasPassed = true;
-            passing++;
+            hasPassedToHandler = true;
+            handlerCallDepth++;
             try {
                 ctx.fireChannelRead(message);
             } finally {
-                passing--;
+                handlerCallDepth--;
             }
         }
 
@@ -151,8 +154,9 @@ public final class TlsFastPath {
          * Whether the buffer is short and has only complete records of application data, and the
          * handler holds no earlier bytes.
          */
-        private boolean isWhole(ByteBuf in) {
-            if (headerBytes + missingBytes + passing > 0 || !isShort(in, BufferLoan.BYTES)) {
+        private boolean canBypassHandler(ByteBuf in) {
+            if (headerBytesSeen + missingBodyBytes + handlerCallDepth > 0
+                    || !isShortAndDirect(in, BufferLoan.BUFFER_BYTES)) {
                 return false;
             }
             int at = in.readerIndex();
@@ -162,17 +166,18 @@ public final class TlsFastPath {
             return at == in.writerIndex();
         }
 
-        /** Notes where the records end that the handler is about to get. */
-        private void follow(ByteBuf in) {
+        /** Follows the record boundaries in the bytes that the handler is about to get. */
+        private void trackRecordBoundaries(ByteBuf in) {
             for (int at = in.readerIndex(); at < in.writerIndex(); ) {
-                if (headerBytes == 0 && missingBytes > 0) {
-                    int skipped = Math.min(missingBytes, in.writerIndex() - at);
-                    missingBytes -= skipped;
+                if (headerBytesSeen == 0 && missingBodyBytes > 0) {
+                    int skipped = Math.min(missingBodyBytes, in.writerIndex() - at);
+                    missingBodyBytes -= skipped;
                     at += skipped;
                 } else {
                     // The last two bytes of a header are the length.
-                    missingBytes = (missingBytes << Byte.SIZE | in.getUnsignedByte(at++)) & 0xFFFF;
-                    headerBytes = (headerBytes + 1) % HEADER_BYTES;
+                    missingBodyBytes =
+                            (missingBodyBytes << Byte.SIZE | in.getUnsignedByte(at++)) & 0xFFFF;
+                    headerBytesSeen = (headerBytesSeen + 1) % HEADER_BYTES;
                 }
             }
         }
@@ -207,7 +212,8 @@ public final class TlsFastPath {
 
         private void unwrap(ByteBuf in, ByteBuf plain, ChannelHandlerContext tls)
                 throws SSLException {
-            SSLEngineResult result = handler(tls).engine().unwrap(content(in), room(plain));
+            SSLEngineResult result =
+                    handler(tls).engine().unwrap(readableView(in), writableView(plain));
             plain.writerIndex(plain.writerIndex() + result.bytesProduced());
             if (result.getStatus() == Status.CLOSED) {
                 // The peer has closed the session. The record stays in the buffer, so that the
@@ -220,7 +226,7 @@ public final class TlsFastPath {
                     || result.getHandshakeStatus() != HandshakeStatus.NOT_HANDSHAKING
                     || result.bytesConsumed() == 0) {
                 // After a bad record, the engine first sends an alert, and throws in the next call.
-                // Each flush makes the handler call the engine, so there are two.
+                // Each flush makes the handler call the engine once, so flush twice.
                 turnOff();
                 tls.channel().flush();
                 tls.channel().flush();
@@ -233,10 +239,10 @@ public final class TlsFastPath {
          */
         @Override
         public void channelReadComplete(ChannelHandlerContext ctx) {
-            ChannelHandlerContext tls = established;
-            boolean skipsHandler = hasDecrypted && !hasPassed;
+            ChannelHandlerContext tls = handlerContext;
+            boolean skipsHandler = hasDecrypted && !hasPassedToHandler;
             hasDecrypted = false;
-            hasPassed = false;
+            hasPassedToHandler = false;
             (skipsHandler && tls != null ? tls : ctx).fireChannelReadComplete();
         }
     }
@@ -247,16 +253,17 @@ public final class TlsFastPath {
 
         // How many writes were passed to the handler, and how many of them were flushed. The
         // handler holds no outgoing bytes while the two are equal.
-        private long passed;
-        private long flushed;
+        private long writesPassed;
+        private long writesFlushed;
 
         @Override
         public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise)
                 throws SSLException {
-            ChannelHandlerContext tls = passed == flushed ? established(ctx) : null;
+            ChannelHandlerContext tls =
+                    writesPassed == writesFlushed ? handlerContextIfEstablished(ctx) : null;
             if (tls != null
                     && message instanceof ByteBuf plain
-                    && isShort(plain, PLAIN_BYTES_MAX)) {
+                    && isShortAndDirect(plain, PLAIN_BYTES_MAX)) {
                 ByteBuf out = loan.begin(ctx.alloc());
                 if (out != null) {
                     encrypt(plain, out, tls);
@@ -265,23 +272,24 @@ public final class TlsFastPath {
                         var _ = tls.write(out, promise);
                         return;
                     }
-                    // The engine had something of its own to send first, or it is closed. The rest
-                    // of this message is queued in the handler before that output is written, so
-                    // that any write which the output triggers comes after it.
-                    passed++;
+                    // The engine had data of its own to send first, or it is closed. Queue the rest
+                    // of this message in the handler before writing "out". Writing "out" may
+                    // trigger further writes, which must not overtake this message.
+                    writesPassed++;
                     var _ = ctx.write(plain, promise);
                     var _ = tls.write(out);
                     return;
                 }
             }
-            passed++;
+            writesPassed++;
             var _ = ctx.write(message, promise);
         }
 
         private void encrypt(ByteBuf plain, ByteBuf out, ChannelHandlerContext tls)
                 throws SSLException {
             try {
-                SSLEngineResult result = handler(tls).engine().wrap(content(plain), room(out));
+                SSLEngineResult result =
+                        handler(tls).engine().wrap(readableView(plain), writableView(out));
                 plain.skipBytes(result.bytesConsumed());
                 out.writerIndex(result.bytesProduced());
             } catch (SSLException e) {
@@ -295,14 +303,14 @@ public final class TlsFastPath {
 
         @Override
         public void flush(ChannelHandlerContext ctx) {
-            ChannelHandlerContext tls = established(ctx);
-            long upTo = passed;
-            if (tls != null && upTo == flushed) {
+            ChannelHandlerContext tls = handlerContextIfEstablished(ctx);
+            long upTo = writesPassed;
+            if (tls != null && upTo == writesFlushed) {
                 tls.flush();
             } else {
                 ctx.flush();
                 // Before the end of the handshake, the handler keeps what it has got.
-                flushed = tls == null ? flushed : Math.max(flushed, upTo);
+                writesFlushed = tls == null ? writesFlushed : Math.max(writesFlushed, upTo);
             }
             loan.end();
         }

@@ -2,9 +2,9 @@
  * What the client port and the peer port have in common: listening sockets, free ports, and fast
  * paths between a socket and its protocol.
  *
- * <p>At an ordinary load, each message finds the processor's caches cold, so its cost depends on
- * how much code it runs through. Each reader, writer and loan belongs to one connection and its
- * event loop.
+ * <p>The fast paths keep the code for a message short. That matters because, at an ordinary load,
+ * the processor's caches have gone cold between two messages. Each reader and writer belongs to one
+ * connection and its event loop. So does each {@code BufferLoan}, which lends a reusable buffer.
  */
 @NullMarked
 package dev.plinth.server.sockets;

@@ -10,7 +10,8 @@ import java.util.concurrent.Semaphore;
  * @param reads runs reads that take too long for an event loop; platform threads
  * @param deliveries sends the events of watch streams, separately so that reads cannot delay them;
  *     platform threads
- * @param listTurns limits how many long lists (ranges with many keys) are prepared at the same time
+ * @param longListPermits limits how many long lists (ranges with many keys) are prepared at the
+ *     same time
  * @param background runs rare calls that block; virtual threads
  * @param computations runs calls that compute for a long time; a few platform threads, because such
  *     a call would keep the virtual threads from running
@@ -19,7 +20,7 @@ import java.util.concurrent.Semaphore;
 public record CallThreads(
         Executor reads,
         Executor deliveries,
-        Semaphore listTurns,
+        Semaphore longListPermits,
         Executor background,
         Executor computations,
         ScheduledExecutorService timer) {}

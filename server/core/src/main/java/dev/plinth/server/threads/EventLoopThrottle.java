@@ -18,20 +18,20 @@ import java.util.function.LongSupplier;
  * needs several rounds. Each loop has its own queue, and is the only thread to use it.
  */
 public final class EventLoopThrottle {
-    private final int perRound;
-    private final long nanosPerExtra;
+    private final int stepsPerRound;
+    private final long nanosPerExtraStep;
     private final LongSupplier clock;
     private final Map<ScheduledExecutorService, LoopQueue> queues = new ConcurrentHashMap<>();
 
     /**
-     * @param nanosPerExtra one more step is allowed for each such period that the loop spends on
-     *     other work, so that a busy member does not starve the group. It must be longer than a
+     * @param nanosPerExtraStep the group earns one extra step whenever the loop has spent this long
+     *     on other work, so that a busy member does not starve the group. It must be longer than a
      *     step takes
      * @param clock monotonic nanoseconds
      */
-    public EventLoopThrottle(int perRound, long nanosPerExtra, LongSupplier clock) {
-        this.perRound = perRound;
-        this.nanosPerExtra = nanosPerExtra;
+    public EventLoopThrottle(int stepsPerRound, long nanosPerExtraStep, LongSupplier clock) {
+        this.stepsPerRound = stepsPerRound;
+        this.nanosPerExtraStep = nanosPerExtraStep;
         this.clock = clock;
     }
 
@@ -39,11 +39,12 @@ public final class EventLoopThrottle {
      * Asks for permission to take a step now. Returns false if the step must wait. Call this on the
      * loop.
      *
-     * @param step takes the step later; only run if this method returns false. It returns false if
-     *     its connection has closed in the meantime, and then does not count against the limit
+     * @param step queued if this method returns false, and run in a later round. The step itself
+     *     returns false if its connection has closed meanwhile, and then does not count against the
+     *     limit
      */
-    public boolean take(ScheduledExecutorService loop, BooleanSupplier step) {
-        return queues.computeIfAbsent(loop, LoopQueue::new).take(step);
+    public boolean admitOrQueue(ScheduledExecutorService loop, BooleanSupplier step) {
+        return queues.computeIfAbsent(loop, LoopQueue::new).admitOrQueue(step);
     }
 
     private final class LoopQueue {
@@ -54,7 +55,7 @@ public final class EventLoopThrottle {
          * How many steps may still be taken without waiting. It is zero from the last step of a
          * round until the waiting steps of the next round have run.
          */
-        private long left = perRound;
+        private long stepsLeft = stepsPerRound;
 
         private long roundEndNanos;
 
@@ -62,28 +63,28 @@ public final class EventLoopThrottle {
             this.loop = loop;
         }
 
-        boolean take(BooleanSupplier step) {
-            if (left == 0) {
+        boolean admitOrQueue(BooleanSupplier step) {
+            if (stepsLeft == 0) {
                 waiting.add(step);
                 return false;
             }
-            setLeft(left - 1);
+            setStepsLeft(stepsLeft - 1);
             return true;
         }
 
-        /** Sets {@code left}. At zero, this ends the round and schedules the next one. */
-        private void setLeft(long steps) {
-            left = steps;
+        /** Sets {@code stepsLeft}. At zero, this ends the round and schedules the next one. */
+        private void setStepsLeft(long steps) {
+            stepsLeft = steps;
             if (steps == 0) {
                 roundEndNanos = clock.getAsLong();
-                // The next round is scheduled, because a plain task could run right after this one,
-                // before the loop has looked at its sockets.
+                // Use schedule() and not execute(), whose task could run before the loop has looked
+                // at its sockets.
                 var _ = loop.schedule(this::nextRound, 0, TimeUnit.NANOSECONDS);
             }
         }
 
         private void nextRound() {
-            long steps = perRound + (clock.getAsLong() - roundEndNanos) / nanosPerExtra;
+            long steps = stepsPerRound + (clock.getAsLong() - roundEndNanos) / nanosPerExtraStep;
             try {
                 while (steps > 0 && !waiting.isEmpty()) {
                     if (waiting.remove().getAsBoolean()) {
@@ -91,7 +92,7 @@ public final class EventLoopThrottle {
                     }
                 }
             } finally {
-                setLeft(waiting.isEmpty() ? Math.min(steps, perRound) : 0);
+                setStepsLeft(waiting.isEmpty() ? Math.min(steps, stepsPerRound) : 0);
             }
         }
     }

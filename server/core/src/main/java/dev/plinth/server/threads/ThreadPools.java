@@ -36,16 +36,17 @@ public final class ThreadPools {
     }
 
     /** Threads for sending and receiving snapshots, which block on the disk and on the peer. */
-    public ExecutorService transfers() {
-        return shutDownOnClose("transfers", Executors.newCachedThreadPool(patient("transfer-")));
+    public ExecutorService newTransferPool() {
+        return shutDownOnClose(
+                "transfers", Executors.newCachedThreadPool(longSliceThreads("transfer-")));
     }
 
     /**
      * Threads for the snapshots of keyspaces. They have a lower priority, so that they give way to
      * the calls of other keyspaces.
      */
-    public ExecutorService backgroundTransfers() {
-        ThreadFactory threads = named("transfer-");
+    public ExecutorService newBackgroundTransferPool() {
+        ThreadFactory threads = namedThreads("transfer-");
         return shutDownOnClose(
                 "transfers",
                 Executors.newCachedThreadPool(
@@ -56,7 +57,7 @@ public final class ThreadPools {
      * Threads for bcrypt and signatures. Limited to half of the cores, to leave room for other work
      * during logins.
      */
-    public ExecutorService passwords() {
+    public ExecutorService newPasswordPool() {
         int threads = Math.max(1, cores / 2);
         return shutDownOnClose(
                 "password threads",
@@ -66,26 +67,27 @@ public final class ThreadPools {
                         /* keepAliveTime= */ 0,
                         TimeUnit.SECONDS,
                         new ArrayBlockingQueue<>(PASSWORDS_WAITING_MAX),
-                        patient("password-")));
+                        longSliceThreads("password-")));
     }
 
     /** Threads for the clients' calls. */
-    public CallThreads calls() {
+    public CallThreads newCallThreads() {
         // At least two, so that a single long call does not hold up all others.
         int threads = Math.max(2, cores);
         ExecutorService reads =
-                shutDownOnClose("readers", Executors.newFixedThreadPool(threads, named("read-")));
+                shutDownOnClose(
+                        "readers", Executors.newFixedThreadPool(threads, namedThreads("read-")));
         ExecutorService deliveries =
                 shutDownOnClose(
                         "watch delivery",
-                        Executors.newFixedThreadPool(threads, named("watch-delivery-")));
+                        Executors.newFixedThreadPool(threads, namedThreads("watch-delivery-")));
         ExecutorService background =
                 shutDownOnClose("background calls", Executors.newVirtualThreadPerTaskExecutor());
         ExecutorService computations =
                 shutDownOnClose(
                         "computations",
                         Executors.newFixedThreadPool(
-                                Math.max(2, cores / 2), patient("computation-")));
+                                Math.max(2, cores / 2), longSliceThreads("computation-")));
         ScheduledThreadPoolExecutor timer =
                 shutDownOnClose(
                         "timer",
@@ -107,15 +109,15 @@ public final class ThreadPools {
     }
 
     /**
-     * Creates threads for long work. They ask for a long time slice, so that the threads that serve
-     * requests can preempt them.
+     * Creates threads for long work. They ask Linux for a long time slice. Its scheduler favours
+     * threads with shorter slices, so the threads that serve requests can preempt them.
      */
-    private ThreadFactory patient(String prefix) {
-        ThreadFactory threads = named(prefix);
-        return work -> threads.newThread(ThreadScheduling.patiently(work));
+    private ThreadFactory longSliceThreads(String prefix) {
+        ThreadFactory threads = namedThreads(prefix);
+        return work -> threads.newThread(ThreadScheduling.withLongSlice(work));
     }
 
-    private ThreadFactory named(String prefix) {
+    private ThreadFactory namedThreads(String prefix) {
         return Thread.ofPlatform().daemon().name(namePrefix.concat(prefix), 0).factory();
     }
 }

@@ -10,23 +10,24 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * Tells the kernel which threads a request waits for, and which do work that can wait. A member
+ * Tells the kernel which threads a request waits for, and which do work that can wait. It does so
+ * by setting the time slices and priorities of threads, including the JVM's JIT compilers. A member
  * works without this, so failures are only logged.
  */
 public final class ThreadScheduling {
     /**
-     * The optimizing compiler's nice value after a start. It leaves the compiler a fifth of the
-     * share that another thread has of a busy core.
+     * The nice value of the JVM's optimizing compiler (C2) after a start. On a busy core, the
+     * compiler then gets a fifth as much time as another thread.
      */
-    private static final int COMPILER_NICE = 7;
+    private static final int INITIAL_C2_NICE = 7;
 
     // The compilers' final nice values, once no request waits for their work.
-    private static final int SETTLED_QUICK_NICE = 10;
-    private static final int SETTLED_OPTIMIZING_NICE = 15;
+    private static final int FINAL_C1_NICE = 10;
+    private static final int FINAL_C2_NICE = 15;
 
-    // The names of the threads of the JVM's two JIT compilers.
-    private static final String QUICK = "C1 Compiler";
-    private static final String OPTIMIZING = "C2 Compiler";
+    // The thread names of the JVM's two JIT compilers: the quick C1 and the optimizing C2.
+    private static final String C1_THREAD = "C1 Compiler";
+    private static final String C2_THREAD = "C2 Compiler";
 
     /**
      * The nice value of the threads that write files in the background. It leaves them a third of
@@ -35,33 +36,35 @@ public final class ThreadScheduling {
     private static final int WRITER_NICE = 5;
 
     // The time slices that threads ask Linux for. A thread with a shorter slice may preempt one
-    // with a longer slice. The short slice is long enough for one round of work of a socket's
-    // thread, and is
-    // below the kernel's default for two cores. The long one is barely longer, because a thread
-    // that cannot preempt it has to wait for its end, even while another core is idle.
+    // with a longer slice. The short slice is long enough for one round of an event loop, and is
+    // below the kernel's default for two cores. The long slice is barely longer, because a thread
+    // that cannot preempt the running thread must wait until that thread's slice ends, even while
+    // another core is idle.
     private static final long SHORT_SLICE_NANOS = 1_000_000;
     private static final long LONG_SLICE_NANOS = 1_100_000;
 
     /**
      * The threads that requests wait for, which get the short slice. "VM Thread" collects garbage.
      */
-    private static final List<String> URGENT =
+    private static final List<String> SHORT_SLICE_THREADS =
             List.of("raft-loop", "wal-writer", "apply-loop", "VM Thread");
 
     /**
      * The threads with background work, which get the long slice. The quick compiler is not among
-     * them, because after a start, requests are interpreted until it is done.
+     * them, because after a start, requests run in the JVM's interpreter until it has compiled
+     * their code.
      */
-    private static final List<String> PATIENT =
-            List.of(OPTIMIZING, "committer", "compactor", "wal-filler", "scrub", "backup-");
+    private static final List<String> LONG_SLICE_THREADS =
+            List.of(C2_THREAD, "committer", "compactor", "wal-filler", "scrub", "backup-");
 
-    private static final List<String> WRITERS = List.of("committer", "wal-filler");
+    private static final List<String> BACKGROUND_WRITER_THREADS =
+            List.of("committer", "wal-filler");
 
     /**
      * The compilers that have their final priority. The compilers outlive a member that restarts
      * within this process, and must not be lowered twice.
      */
-    private static final Set<String> SETTLED = ConcurrentHashMap.newKeySet();
+    private static final Set<String> COMPILERS_AT_FINAL_PRIORITY = ConcurrentHashMap.newKeySet();
 
     private static final ThreadLocal<Boolean> IS_LOWERED = ThreadLocal.withInitial(() -> false);
 
@@ -72,61 +75,63 @@ public final class ThreadScheduling {
      * after a start, and requests would wait for its core. The quick compiler keeps its priority,
      * because without it, requests are interpreted.
      */
-    public static void lowerCompiler(Log log) {
-        lower(OPTIMIZING, COMPILER_NICE, log);
+    public static void lowerOptimizingCompiler(Log log) {
+        lowerCompilerPriority(C2_THREAD, INITIAL_C2_NICE, log);
     }
 
     /**
      * Returns a detector for each compiler, which lowers it to nice 10 or 15 once it is idle. Use
      * this only if the member has the process to itself.
      */
-    public static List<CompilerIdleDetector> compilers(LongSupplier operations, Log log) {
-        // On one core, the launcher makes the compilers wait much longer, so an idle one may not
-        // have begun its work.
+    public static List<CompilerDeprioritizer> compilerIdleDetectors(
+            LongSupplier operations, Log log) {
+        // On one core, the launcher's JVM options delay compilations much longer, so an idle
+        // compiler may not have begun its work.
         return Runtime.getRuntime().availableProcessors() == 1
                 ? List.of()
                 : List.of(
-                        settling(QUICK, operations, /* operationsMin= */ 1_000, log),
-                        settling(OPTIMIZING, operations, /* operationsMin= */ 10_000, log));
+                        idleDetector(C1_THREAD, operations, /* operationsMin= */ 1_000, log),
+                        idleDetector(C2_THREAD, operations, /* operationsMin= */ 10_000, log));
     }
 
-    private static CompilerIdleDetector settling(
+    private static CompilerDeprioritizer idleDetector(
             String name, LongSupplier operations, long operationsMin, Log log) {
-        return new CompilerIdleDetector(
-                operations, operationsMin, () -> isBusy(name), () -> settle(name, log));
+        return new CompilerDeprioritizer(
+                operations,
+                operationsMin,
+                () -> mayBeBusy(name),
+                () -> setFinalPriority(name, log));
     }
 
     /**
      * Gives both compilers their final priorities now. This is for a new process that warms up
      * before it takes over from an old one, whose clients need the cores meanwhile.
      */
-    public static void settleCompilers(Log log) {
-        settle(QUICK, log);
-        settle(OPTIMIZING, log);
+    public static void setFinalCompilerPriorities(Log log) {
+        setFinalPriority(C1_THREAD, log);
+        setFinalPriority(C2_THREAD, log);
     }
 
-    private static void settle(String compiler, Log log) {
-        if (SETTLED.add(compiler)) {
-            // lower() adds to the nice value, and lowerCompiler has already added COMPILER_NICE for
-            // the optimizing compiler.
-            int steps =
-                    compiler.equals(QUICK)
-                            ? SETTLED_QUICK_NICE
-                            : SETTLED_OPTIMIZING_NICE - COMPILER_NICE;
-            lower(compiler, steps, log);
+    private static void setFinalPriority(String compiler, Log log) {
+        if (COMPILERS_AT_FINAL_PRIORITY.add(compiler)) {
+            // For C2, lowerOptimizingCompiler has already added INITIAL_C2_NICE, so add only the
+            // rest.
+            int niceIncrement =
+                    compiler.equals(C1_THREAD) ? FINAL_C1_NICE : FINAL_C2_NICE - INITIAL_C2_NICE;
+            lowerCompilerPriority(compiler, niceIncrement, log);
         }
     }
 
     /** Whether the optimizing compiler has work; false if the system does not say. */
-    public static boolean isOptimizing() {
+    public static boolean isOptimizingCompilerBusy() {
         try {
-            return ThreadPriorities.wantsCore(OPTIMIZING);
+            return ThreadPriorities.wantsCore(C2_THREAD);
         } catch (IOException _) {
             return false;
         }
     }
 
-    private static boolean isBusy(String compiler) {
+    private static boolean mayBeBusy(String compiler) {
         try {
             return ThreadPriorities.wantsCore(compiler);
         } catch (IOException _) {
@@ -137,10 +142,11 @@ public final class ThreadScheduling {
     /**
      * Adds to a compiler's nice value. Synchronized, because it reads a priority and then sets it.
      */
-    private static synchronized void lower(String compiler, int steps, Log log) {
+    private static synchronized void lowerCompilerPriority(
+            String compiler, int niceIncrement, Log log) {
         try {
             var _ = TimeSlices.set(List.of(compiler), LONG_SLICE_NANOS);
-            var _ = ThreadPriorities.lower(compiler, steps);
+            var _ = ThreadPriorities.lower(compiler, niceIncrement);
         } catch (IOException | RuntimeException e) {
             log.debug("did not lower the compiler", "error", String.valueOf(e.getMessage()));
         }
@@ -152,9 +158,9 @@ public final class ThreadScheduling {
      */
     public static void setSlices(Log log) {
         try {
-            var _ = TimeSlices.set(URGENT, SHORT_SLICE_NANOS);
-            var _ = TimeSlices.set(PATIENT, LONG_SLICE_NANOS);
-            for (String writer : WRITERS) {
+            var _ = TimeSlices.set(SHORT_SLICE_THREADS, SHORT_SLICE_NANOS);
+            var _ = TimeSlices.set(LONG_SLICE_THREADS, LONG_SLICE_NANOS);
+            for (String writer : BACKGROUND_WRITER_THREADS) {
                 var _ = ThreadPriorities.lower(writer, WRITER_NICE);
             }
         } catch (IOException | RuntimeException e) {
@@ -166,21 +172,23 @@ public final class ThreadScheduling {
      * Wraps a thread's whole work, so that the thread first asks for the short time slice. Use this
      * for a thread that requests wait for, and that may start at any time.
      */
-    public static Runnable urgently(Runnable work) {
+    public static Runnable withShortSlice(Runnable work) {
         return withSlice(SHORT_SLICE_NANOS, work);
     }
 
     /**
      * Wraps a thread's whole work, so that the thread first asks for the long time slice. It would
-     * otherwise inherit the short one if a socket's thread has started it.
+     * otherwise inherit the short one if an event loop has started it.
      */
-    public static Runnable patiently(Runnable work) {
+    public static Runnable withLongSlice(Runnable work) {
         return withSlice(LONG_SLICE_NANOS, work);
     }
 
-    /** Like {@link #patiently}, and the thread also lowers its priority by {@link #WRITER_NICE}. */
+    /**
+     * Like {@link #withLongSlice}, and the thread also lowers its priority by {@link #WRITER_NICE}.
+     */
     public static Runnable inBackground(Runnable work) {
-        return patiently(() -> {
+        return withLongSlice(() -> {
             IS_LOWERED.set(ThreadPriorities.lowerOwn(WRITER_NICE));
             work.run();
         });
@@ -191,7 +199,7 @@ public final class ThreadScheduling {
      * This is always true for a virtual thread, because a background thread may have started its
      * carrier.
      */
-    public static boolean isInBackground() {
+    public static boolean mayHaveLowPriority() {
         return Thread.currentThread().isVirtual() || IS_LOWERED.get();
     }
 

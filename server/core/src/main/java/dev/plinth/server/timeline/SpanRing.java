@@ -22,7 +22,7 @@ public final class SpanRing {
     /** The value of {@link #runningSinceNanos} while no span runs. */
     private static final long IDLE = Long.MIN_VALUE;
 
-    private static final int WORDS = 3;
+    private static final int WORDS_PER_SPAN = 3;
     private static final int FIRST_CAPACITY = 16;
     private static final long KEPT_NANOS = 60_000_000_000L;
 
@@ -39,30 +39,30 @@ public final class SpanRing {
     }
 
     /**
-     * The memory for the spans from number {@code first} on. Spans are numbered from 0, and each
+     * The memory for the spans from {@code firstNumber} on. Spans are numbered from 0, and each
      * takes three words: its value, its begin and its end.
      */
     private static final class Ring {
         final int capacity;
-        final long first;
+        final long firstNumber;
         final long[] words;
 
-        Ring(int capacity, long first) {
+        Ring(int capacity, long firstNumber) {
             this.capacity = capacity;
-            this.first = first;
-            this.words = new long[WORDS * capacity];
+            this.firstNumber = firstNumber;
+            this.words = new long[WORDS_PER_SPAN * capacity];
         }
 
         int offsetOf(long number) {
-            return WORDS * (int) (number & (capacity - 1));
+            return WORDS_PER_SPAN * (int) (number & (capacity - 1));
         }
     }
 
     private final int capacityMax;
 
     /**
-     * Readers read this field after {@link #count}, so the ring has all spans that they have
-     * counted.
+     * A reader must read {@link #count} before this field. Otherwise it might get an outgrown ring,
+     * which lacks the newest spans.
      */
     private volatile Ring ring;
 
@@ -74,7 +74,7 @@ public final class SpanRing {
      */
     public SpanRing(int capacityBits) {
         capacityMax = 1 << capacityBits;
-        ring = new Ring(Math.min(FIRST_CAPACITY, capacityMax), /* first= */ 0);
+        ring = new Ring(Math.min(FIRST_CAPACITY, capacityMax), /* firstNumber= */ 0);
     }
 
     public void add(long value, long beginNanos, long endNanos) {
@@ -94,18 +94,22 @@ public final class SpanRing {
      */
     private Ring ringFor(long number, long nowNanos) {
         Ring old = ring;
-        // The span that readers can no longer trust once this one is counted, because its slot is
-        // the next to be overwritten.
-        long lost = number + 1 - old.capacity;
+        // Adding the new span evicts this older one: its slot is then the next to be overwritten,
+        // so readers can no longer trust it.
+        long evictedNumber = number + 1 - old.capacity;
         if (old.capacity == capacityMax
-                || lost < old.first
-                || nowNanos - old.words[old.offsetOf(lost) + 2] > KEPT_NANOS) {
+                || evictedNumber < old.firstNumber
+                || nowNanos - old.words[old.offsetOf(evictedNumber) + 2] > KEPT_NANOS) {
             return old;
         }
-        Ring larger = new Ring(2 * old.capacity, lost);
-        for (long each = lost; each < number; each++) {
+        Ring larger = new Ring(2 * old.capacity, evictedNumber);
+        for (long each = evictedNumber; each < number; each++) {
             System.arraycopy(
-                    old.words, old.offsetOf(each), larger.words, larger.offsetOf(each), WORDS);
+                    old.words,
+                    old.offsetOf(each),
+                    larger.words,
+                    larger.offsetOf(each),
+                    WORDS_PER_SPAN);
         }
         ring = larger;
         return larger;
@@ -131,7 +135,7 @@ public final class SpanRing {
     }
 
     /** Ends the running span, and keeps it only if it has done any work. */
-    public void endIf(boolean hasWorked, long nanos) {
+    public void endOrCancel(boolean hasWorked, long nanos) {
         if (hasWorked) {
             end(/* value= */ 0, nanos);
         } else {
@@ -144,14 +148,17 @@ public final class SpanRing {
         runningSinceNanos = IDLE;
     }
 
-    /** The spans that touch a period, oldest first. A running one ends with the period. */
+    /**
+     * The spans that overlap a period, oldest first. A running span is returned as if it ended at
+     * {@code toNanos}.
+     */
     public List<Span> between(long fromNanos, long toNanos) {
         long since = runningSinceNanos;
         List<Span> found = new ArrayList<>();
         long newest = count - 1;
         Ring seen = ring;
         long[] words = seen.words;
-        for (long number = newest; number >= seen.first; number--) {
+        for (long number = newest; number >= seen.firstNumber; number--) {
             int at = seen.offsetOf(number);
             long value = words[at];
             long begin = words[at + 1];
@@ -164,9 +171,9 @@ public final class SpanRing {
             }
         }
         // The running span may have ended since this method read it.
-        boolean isFound = !found.isEmpty() && found.getFirst().beginNanos() == since;
+        boolean isRunningSpanListed = !found.isEmpty() && found.getFirst().beginNanos() == since;
         Collections.reverse(found);
-        if (since != IDLE && since <= toNanos && !isFound) {
+        if (since != IDLE && since <= toNanos && !isRunningSpanListed) {
             found.add(new Span(RUNNING, since, toNanos));
         }
         return found;
@@ -179,7 +186,7 @@ public final class SpanRing {
         long newest = count - 1;
         Ring seen = ring;
         long[] words = seen.words;
-        for (long number = newest; number >= seen.first; number--) {
+        for (long number = newest; number >= seen.firstNumber; number--) {
             int at = seen.offsetOf(number);
             long begin = words[at + 1];
             long end = words[at + 2];
@@ -199,10 +206,10 @@ public final class SpanRing {
     }
 
     /** Whether the ring still has all spans since a time. */
-    public boolean reaches(long nanos) {
+    public boolean hasAllSpansSince(long nanos) {
         long counted = count;
         Ring seen = ring;
-        long oldest = Math.max(seen.first, counted - seen.capacity + 1);
+        long oldest = Math.max(seen.firstNumber, counted - seen.capacity + 1);
         return oldest <= 0 || seen.words[seen.offsetOf(oldest) + 2] < nanos;
     }
 

@@ -11,14 +11,14 @@ package dev.plinth.server.timeline;
  * @param stored when raft learned of such a write; the value is the last index
  * @param committed when the member learned of a commit index
  * @param applying when the member began to apply a batch; the value is the first index
- * @param rounds the ReadIndex rounds that have confirmed linearizable reads, from request to
- *     response
+ * @param readIndexRounds the ReadIndex rounds that have confirmed linearizable reads, from request
+ *     to response
  * @param lateTicks from when a tick of raft was due until it ran; the value is the time between
  *     ticks
  * @param flushes moves of changes into the pages of the database file
  * @param checkpoints writes and syncs of that file
  * @param compaction the steps of the compactor
- * @param filling work on the next segment of the log
+ * @param filling the preparation of the log's next segment file
  */
 public record Timeline(
         SpanRing appended,
@@ -27,7 +27,7 @@ public record Timeline(
         SpanRing stored,
         SpanRing committed,
         SpanRing applying,
-        SpanRing rounds,
+        SpanRing readIndexRounds,
         SpanRing lateTicks,
         SpanRing flushes,
         SpanRing checkpoints,
@@ -36,35 +36,35 @@ public record Timeline(
     /** From this delay on, a thread counts as late. An ordinary wait for a core is shorter. */
     public static final long LATE_NANOS = 10_000_000;
 
-    // The capacities of the tracks, as powers of two: for those with a span per batch of entries,
-    // and for the others.
-    private static final int BATCH_BITS = 10;
-    private static final int BACKGROUND_BITS = 8;
+    // The first capacity is for tracks that get a span per batch of entries, the second for all
+    // other tracks.
+    private static final int BATCH_CAPACITY_LOG2 = 10;
+    private static final int BACKGROUND_CAPACITY_LOG2 = 8;
 
     /** Creates an empty timeline. It grows to 200 KB under load. */
     public Timeline() {
         this(
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BATCH_BITS),
-                new SpanRing(BACKGROUND_BITS),
-                new SpanRing(BACKGROUND_BITS),
-                new SpanRing(BACKGROUND_BITS),
-                new SpanRing(BACKGROUND_BITS),
-                new SpanRing(BACKGROUND_BITS));
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BATCH_CAPACITY_LOG2),
+                new SpanRing(BACKGROUND_CAPACITY_LOG2),
+                new SpanRing(BACKGROUND_CAPACITY_LOG2),
+                new SpanRing(BACKGROUND_CAPACITY_LOG2),
+                new SpanRing(BACKGROUND_CAPACITY_LOG2),
+                new SpanRing(BACKGROUND_CAPACITY_LOG2));
     }
 
     /**
      * Records a tick if it is late. Call this only from a thread that never waits for a disk, so
      * that a slow disk cannot be the cause of the delay.
      */
-    public void ticked(long dueNanos, long nowNanos, long tickNanos) {
+    public void recordTickIfLate(long dueNanos, long nowNanos, long tickIntervalNanos) {
         if (nowNanos - dueNanos >= LATE_NANOS) {
-            lateTicks.add(tickNanos, dueNanos, nowNanos);
+            lateTicks.add(tickIntervalNanos, dueNanos, nowNanos);
         }
     }
 }

@@ -1,6 +1,7 @@
 /**
- * When a member did what. Its loops note each batch in a {@link
- * dev.plinth.server.timeline.Timeline}, and nobody reads that until a call has been slow.
+ * Records what a member did and when, in order to explain slow calls. The member's loops note each
+ * batch of work in a {@link dev.plinth.server.timeline.Timeline}, which is read only after a call
+ * has been slow.
  */
 @NullMarked
 package dev.plinth.server.timeline;

@@ -22,7 +22,7 @@ record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
      * addresses matches any client. This does DNS lookups, so it blocks. As in etcd, the star in a
      * name such as {@code *.example.com} stands for any number of labels here.
      */
-    boolean fits(InetAddress remote, ReverseNames names) {
+    boolean matches(InetAddress remote, ReverseDns names) {
         if (addresses.isEmpty() && hosts.isEmpty()) {
             return true;
         }
@@ -30,13 +30,13 @@ record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
             return true;
         }
         return !hosts.isEmpty()
-                && (coversName(names.first(remote))
+                && (coversName(names.canonicalName(remote))
                         || hosts.stream().anyMatch(host -> resolvesTo(host, remote))
-                        || names.all(remote).stream().anyMatch(this::coversName));
+                        || names.allNames(remote).stream().anyMatch(this::coversName));
     }
 
-    private boolean coversName(String found) {
-        String name = normalized(found);
+    private boolean coversName(String reverseName) {
+        String name = normalized(reverseName);
         for (String host : hosts) {
             String pattern = normalized(host);
             if (pattern.startsWith("*.")

@@ -36,7 +36,7 @@ public final class AutoTlsCertificate {
      * @param hosts the hosts in the listen URLs
      * @throws TlsException if the certificate cannot be generated or written
      */
-    public static TlsSettings complete(
+    public static TlsSettings addIfRequested(
             TlsSettings settings,
             Path folder,
             List<String> hosts,
@@ -44,7 +44,7 @@ public final class AutoTlsCertificate {
             RandomGenerator random,
             Log log)
             throws TlsException {
-        if (!settings.isAutomatic()) {
+        if (!settings.isAutoTls()) {
             return settings;
         }
         if (settings.hasCertificate()) {
@@ -62,7 +62,8 @@ public final class AutoTlsCertificate {
                         folder,
                         PosixFilePermissions.asFileAttribute(
                                 PosixFilePermissions.fromString("rwx------")));
-                SelfSigned made = SelfSigned.make(hosts, now, settings.validYears(), random);
+                SelfSignedCertificate made =
+                        SelfSignedCertificate.make(hosts, now, settings.validYears(), random);
                 write(key, made.key());
                 write(certificate, made.certificate());
                 log.info("created cert file", "path", certificate.toString());
@@ -70,7 +71,7 @@ public final class AutoTlsCertificate {
                 throw new TlsException("cannot make a certificate in " + folder + ": " + e, e);
             }
         }
-        return settings.withMade(certificate, key);
+        return settings.withGeneratedCertificate(certificate, key);
     }
 
     /**

@@ -45,7 +45,7 @@ public final class CertificateAudit {
         void run() throws GeneralSecurityException;
     }
 
-    private static final Duration SOON = Duration.ofDays(30);
+    private static final Duration EXPIRY_WARNING_PERIOD = Duration.ofDays(30);
 
     private final InstantSource clock;
     private final Log log;
@@ -60,7 +60,7 @@ public final class CertificateAudit {
      * Checks the files without opening any connection, and returns the findings. Empty if the
      * member has no TLS files.
      */
-    public static List<Finding> of(ServerConfig config, InstantSource clock, Log log) {
+    public static List<Finding> run(ServerConfig config, InstantSource clock, Log log) {
         CertificateAudit audit = new CertificateAudit(clock, log);
         TlsSettings peers = config.peers().tls();
         audit.check(
@@ -78,13 +78,13 @@ public final class CertificateAudit {
         try {
             TlsProfile profile =
                     purpose == Purpose.SERVER
-                            ? TlsProfiles.listening(settings, ServerTls.HTTP)
+                            ? TlsProfiles.listening(settings, ServerTls.HTTP_PROTOCOLS)
                             : TlsProfiles.dialing(settings);
             ReloadingTlsContext context = LoggingReloadListener.open(profile, clock, log);
             Identity own = context.identity();
             int before = findings.size();
             if (own != null) {
-                checkOwn(use, settings, context, own);
+                checkOwnCertificate(use, settings, context, own);
                 for (ListenUrl url : advertised) {
                     if (url.isSecure() && !url.isUnix()) {
                         reportIfFails(
@@ -111,26 +111,28 @@ public final class CertificateAudit {
         }
     }
 
-    private void checkOwn(
+    private void checkOwnCertificate(
             String use, TlsSettings settings, ReloadingTlsContext context, Identity own) {
-        // tryOut fails if no handshake is possible with this certificate. A flaw is a reason for
-        // which the other end would refuse it.
-        reportIfFails(use, own, () -> context.tryOut(own));
-        RefusedCertificate flaw = context.flaw(own);
+        // First check that a handshake is possible with this certificate. Then look for a flaw: a
+        // reason for which the other end would refuse it.
+        reportIfFails(use, own, () -> context.testHandshake(own));
+        RefusedCertificate flaw = context.expectedRefusal(own);
         if (flaw == null) {
             warnOfExpiry(use, own.file(), own.chain());
         } else {
             findings.add(new Finding(Level.ERROR, use, own.file() + ": " + flaw.getMessage()));
         }
-        Path revoked = settings.revoked();
-        if (revoked != null) {
-            // Only between peers is a member's own certificate checked against this revocation
-            // list. For the client port, the empty chain only checks the list itself.
-            List<X509Certificate> shown = settings.isForPeers() ? own.chain() : List.of();
+        Path crlFile = settings.crlFile();
+        if (crlFile != null) {
+            // Only peers check a member's own certificate against this revocation list. So pass an
+            // empty chain for the client port, which checks just the list itself.
+            List<X509Certificate> checkedChain = settings.isForPeers() ? own.chain() : List.of();
             reportIfFails(
                     use,
                     own,
-                    () -> new RevocationList(revoked).check(shown.toArray(Certificate[]::new)));
+                    () ->
+                            new RevocationList(crlFile)
+                                    .check(checkedChain.toArray(Certificate[]::new)));
         }
     }
 
@@ -146,7 +148,7 @@ public final class CertificateAudit {
                     own,
                     () -> {
                         if (!trust.allows(CertificateNames.of(own.certificate()))) {
-                            throw new RefusedCertificate(trust.demand(), own.certificate());
+                            throw new RefusedCertificate(trust.refusalReason(), own.certificate());
                         }
                     });
         }
@@ -163,7 +165,7 @@ public final class CertificateAudit {
     private void warnOfExpiry(String use, Path file, List<X509Certificate> all) {
         Instant now = clock.instant();
         for (X509Certificate one : all) {
-            if (expiry(one).isBefore(now.plus(SOON))) {
+            if (expiry(one).isBefore(now.plus(EXPIRY_WARNING_PERIOD))) {
                 String verb = expiry(one).isBefore(now) ? "expired" : "expires";
                 findings.add(
                         new Finding(

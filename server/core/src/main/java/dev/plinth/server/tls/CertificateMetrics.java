@@ -29,33 +29,34 @@ public final class CertificateMetrics {
                 "Days until a certificate or a CA in use expires; negative if it has.",
                 List.of("file", "subject", "serial"),
                 () -> {
-                    Map<List<String>, Double> days = new LinkedHashMap<>();
+                    Map<List<String>, Double> daysByLabels = new LinkedHashMap<>();
                     for (ReloadingTlsContext context : contexts) {
                         Identity own = context.identity();
                         if (own != null) {
-                            add(days, own.file(), own.chain(), clock);
+                            add(daysByLabels, own.file(), own.chain(), clock);
                         }
                         Authorities trusted = context.authorities();
                         if (trusted.file() != null) {
-                            add(days, trusted.file(), trusted.certificates(), clock);
+                            add(daysByLabels, trusted.file(), trusted.certificates(), clock);
                         }
                     }
-                    return days;
+                    return daysByLabels;
                 });
     }
 
     private static void add(
-            Map<List<String>, Double> days,
+            Map<List<String>, Double> daysByLabels,
             Path file,
-            List<X509Certificate> all,
+            List<X509Certificate> certificates,
             InstantSource clock) {
-        for (X509Certificate one : all) {
-            Duration left = Duration.between(clock.instant(), one.getNotAfter().toInstant());
-            days.put(
+        for (X509Certificate certificate : certificates) {
+            Duration left =
+                    Duration.between(clock.instant(), certificate.getNotAfter().toInstant());
+            daysByLabels.put(
                     List.of(
                             file.toString(),
-                            one.getSubjectX500Principal().getName(),
-                            one.getSerialNumber().toString(16)),
+                            certificate.getSubjectX500Principal().getName(),
+                            certificate.getSerialNumber().toString(16)),
                     left.toSeconds() / SECONDS_PER_DAY);
         }
     }

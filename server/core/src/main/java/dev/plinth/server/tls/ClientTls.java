@@ -12,33 +12,33 @@ import javax.net.ssl.SSLException;
 
 /** TLS for connections that this member opens. Thread-safe. */
 public final class ClientTls {
-    private final DialingSslContext dialer;
+    private final DialingSslContext sslContext;
 
-    private ClientTls(DialingSslContext dialer) {
-        this.dialer = dialer;
+    private ClientTls(DialingSslContext sslContext) {
+        this.sslContext = sslContext;
     }
 
     /**
-     * Reads the files.
+     * Reads the certificate, key and CA files that the settings name.
      *
      * @throws TlsException if the settings are contradictory or a file is unusable
      */
     public static ClientTls open(TlsSettings settings, InstantSource clock, Log log)
             throws TlsException {
-        ReloadingTlsContext side =
+        ReloadingTlsContext context =
                 LoggingReloadListener.open(TlsProfiles.dialing(settings), clock, log);
         try {
             return new ClientTls(
                     new DialingSslContext(
-                            side, why -> log.warn("cannot connect to a peer", "error", why)));
+                            context, why -> log.warn("cannot connect to a peer", "error", why)));
         } catch (SSLException e) {
             throw new TlsException("TLS cannot be set up: " + e.getMessage(), e);
         }
     }
 
     /** The certificate, CAs and settings of these connections. */
-    public ReloadingTlsContext side() {
-        return dialer.side();
+    public ReloadingTlsContext tlsContext() {
+        return sslContext.reloadingContext();
     }
 
     /**
@@ -47,10 +47,10 @@ public final class ClientTls {
      * @param host the host that we connect to; its certificate must contain this name
      */
     public void secure(Channel connection, String host, int port) {
-        SslHandler handler = dialer.newHandler(connection.alloc(), host, port);
-        handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_MILLIS);
-        // watch() adds a handler that records the outcome of the handshake, and returns the
-        // connection.
-        TlsFastPath.addAround(handler, dialer.watch(connection).pipeline());
+        SslHandler handler = sslContext.newHandler(connection.alloc(), host, port);
+        handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_TIMEOUT_MILLIS);
+        // observeHandshake() adds a handler that records the outcome of the handshake, and returns
+        // the connection.
+        TlsFastPath.addAround(handler, sslContext.observeHandshake(connection).pipeline());
     }
 }

@@ -21,7 +21,7 @@ final class HostsFile {
                 int comment = line.indexOf('#');
                 String entry = comment < 0 ? line : line.substring(0, comment);
                 String[] words = entry.strip().split("\\s+");
-                if (isLiteral(words[0], address)) {
+                if (isLiteralOf(words[0], address)) {
                     names.addAll(Arrays.asList(words).subList(1, words.length));
                 }
             }
@@ -31,7 +31,7 @@ final class HostsFile {
         return names;
     }
 
-    private static boolean isLiteral(String word, InetAddress address) {
+    private static boolean isLiteralOf(String word, InetAddress address) {
         try {
             return InetAddress.ofLiteral(word).equals(address);
         } catch (IllegalArgumentException _) {

@@ -41,19 +41,19 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         ServerConfig.Listeners listeners = config.listeners();
         List<ListenUrl> clients = new ArrayList<>(listeners.client());
         clients.addAll(listeners.clientHttp());
-        warnOfIgnored(config, clients, log);
+        warnOfIgnoredTlsFlags(config, clients, log);
         boolean isClientSecure = clients.stream().anyMatch(ListenUrl::isSecure);
         boolean isMetricsSecure = listeners.metrics().stream().anyMatch(ListenUrl::isSecure);
         if (!isClientSecure && !isMetricsSecure) {
             return new ListenerSecurity(/* client= */ null, /* metrics= */ null);
         }
         TlsSettings given = config.clients().tls();
-        if (config.clients().asksForAutoTls() && !given.isAutomatic()) {
+        if (config.clients().asksForAutoTls() && !given.isAutoTls()) {
             log.warn("ignoring client auto TLS since certs given");
         }
         try {
             TlsSettings settings =
-                    AutoTlsCertificate.complete(
+                    AutoTlsCertificate.addIfRequested(
                             given,
                             config.identity().dataDir().resolve("fixtures").resolve("client"),
                             hosts(clients),
@@ -63,13 +63,18 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
             return new ListenerSecurity(
                     isClientSecure
                             ? ServerTls.open(
-                                    settings, "client", ServerTls.HTTP, lookups, clock, log)
+                                    settings,
+                                    "client",
+                                    ServerTls.HTTP_PROTOCOLS,
+                                    lookups,
+                                    clock,
+                                    log)
                             : null,
                     isMetricsSecure
                             ? ServerTls.open(
-                                    settings.matchingAddress(),
+                                    settings.withAddressCheck(),
                                     "metrics",
-                                    ServerTls.HTTP,
+                                    ServerTls.HTTP_PROTOCOLS,
                                     lookups,
                                     clock,
                                     log)
@@ -80,21 +85,21 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
     }
 
     /** The TLS contexts of the listeners, which have the certificates and CAs in use. */
-    public Stream<ReloadingTlsContext> sides() {
-        return Stream.of(client, metrics).filter(Objects::nonNull).map(ServerTls::side);
+    public Stream<ReloadingTlsContext> tlsContexts() {
+        return Stream.of(client, metrics).filter(Objects::nonNull).map(ServerTls::tlsContext);
     }
 
     /** TLS for a client URL; null if the URL does not use TLS. */
-    public @Nullable ServerTls of(ListenUrl url) {
+    public @Nullable ServerTls forClientUrl(ListenUrl url) {
         if (client == null || !url.isSecure()) {
             return null;
         }
         // If a URL without TLS shares this listener, it must accept both kinds of connections.
-        return url.plain() == null ? client : client.optional();
+        return url.plain() == null ? client : client.allowingPlainText();
     }
 
     /** TLS for a metrics URL. */
-    public @Nullable ServerTls ofMetrics(ListenUrl url) {
+    public @Nullable ServerTls forMetricsUrl(ListenUrl url) {
         return url.isSecure() ? metrics : null;
     }
 
@@ -106,7 +111,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         return List.copyOf(hosts);
     }
 
-    private static void warnOfIgnored(ServerConfig config, List<ListenUrl> urls, Log log) {
+    private static void warnOfIgnoredTlsFlags(ServerConfig config, List<ListenUrl> urls, Log log) {
         boolean hasKey = config.clients().tls().hasCertificate();
         for (ListenUrl listener : urls) {
             // If a URL without TLS shares the listener of a secure one, warn about that URL.
@@ -121,7 +126,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
                         "client-url",
                         url.text());
             }
-            if (config.clients().usesCertificates()) {
+            if (config.clients().hasClientCertAuth()) {
                 log.warn(
                         "scheme is http or unix while --client-cert-auth is enabled; ignoring"
                                 + " client cert auth for this URL",

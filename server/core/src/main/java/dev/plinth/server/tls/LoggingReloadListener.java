@@ -33,7 +33,7 @@ public record LoggingReloadListener(Log log) implements ReloadListener {
     }
 
     @Override
-    public void renewed(Identity identity) {
+    public void onCertificateRenewed(Identity identity) {
         log.info(
                 "TLS certificate has been renewed",
                 "cert-file",
@@ -45,7 +45,7 @@ public record LoggingReloadListener(Log log) implements ReloadListener {
     }
 
     @Override
-    public void reloaded(Authorities authorities) {
+    public void onAuthoritiesReloaded(Authorities authorities) {
         log.info(
                 "trusted CAs have been reloaded",
                 "ca-file",
@@ -55,7 +55,7 @@ public record LoggingReloadListener(Log log) implements ReloadListener {
     }
 
     @Override
-    public void refused(Path file, String reason) {
+    public void onFileRefused(Path file, String reason) {
         log.warn(
                 "the changed TLS files are unusable; the previous ones stay in use",
                 "file",

@@ -23,18 +23,14 @@ final class OptionalTls extends ByteToMessageDecoder {
     private static final long FIRST_BYTE_MINUTES = 5;
 
     private final ServerTls tls;
-    private final Runnable secured;
-    private final Runnable plain;
+    private final Runnable addHandlersAfterTls;
+    private final Runnable addPlainHandlers;
     private @Nullable Future<?> deadline;
 
-    /**
-     * Creates the handler. {@code secured} adds the handlers that follow TLS, and {@code plain}
-     * adds those of a connection without TLS.
-     */
-    OptionalTls(ServerTls tls, Runnable secured, Runnable plain) {
+    OptionalTls(ServerTls tls, Runnable addHandlersAfterTls, Runnable addPlainHandlers) {
         this.tls = tls;
-        this.secured = secured;
-        this.plain = plain;
+        this.addHandlersAfterTls = addHandlersAfterTls;
+        this.addPlainHandlers = addPlainHandlers;
     }
 
     @Override
@@ -46,10 +42,10 @@ final class OptionalTls extends ByteToMessageDecoder {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out)
             throws SSLException {
         if (in.getByte(in.readerIndex()) == HANDSHAKE_RECORD) {
-            tls.secure(ctx.channel());
-            secured.run();
+            tls.addTlsHandlers(ctx.channel());
+            addHandlersAfterTls.run();
         } else {
-            plain.run();
+            addPlainHandlers.run();
         }
         ctx.pipeline().remove(this);
     }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * TLS between members. Created at start, so that unusable files prevent the start.
  *
- * @param listening for peer URLs; null if none uses TLS
+ * @param listening for the listeners on this member's peer URLs; null if none uses TLS
  * @param dialing for connections to other members' https URLs; null if there are no settings, and
  *     then we do not connect to such URLs
  */
@@ -41,22 +41,22 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
             throws StartException {
         List<ListenUrl> urls = config.listeners().peer();
         TlsSettings given = config.peers().tls();
-        warnOfIgnored(given, urls, log);
-        if (config.peers().asksForAutoTls() && !given.isAutomatic()) {
+        warnOfIgnoredTlsFlags(given, urls, log);
+        if (config.peers().asksForAutoTls() && !given.isAutoTls()) {
             log.warn("ignoring peer auto TLS since certs given");
         }
-        boolean isListening = urls.stream().anyMatch(ListenUrl::isSecure);
-        boolean isDialing =
-                isListening
-                        || given.isAutomatic()
+        boolean listensWithTls = urls.stream().anyMatch(ListenUrl::isSecure);
+        boolean dialsWithTls =
+                listensWithTls
+                        || given.isAutoTls()
                         || given.hasCertificate()
-                        || given.authorities() != null
+                        || given.caFile() != null
                         || given.dialCertificate() != null
                         || config.cluster().advertisePeer().stream().anyMatch(ListenUrl::isSecure);
         try {
             TlsSettings settings =
-                    isListening
-                            ? AutoTlsCertificate.complete(
+                    listensWithTls
+                            ? AutoTlsCertificate.addIfRequested(
                                     given,
                                     config.identity().dataDir().resolve("fixtures").resolve("peer"),
                                     hosts(urls),
@@ -65,20 +65,20 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
                                     log)
                             : given;
             return new PeerSecurity(
-                    isListening
+                    listensWithTls
                             ? ServerTls.open(settings, "peer", NO_PROTOCOLS, lookups, clock, log)
                             : null,
-                    isDialing ? ClientTls.open(settings, clock, log) : null);
+                    dialsWithTls ? ClientTls.open(settings, clock, log) : null);
         } catch (TlsException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
     }
 
     /** The TLS contexts for both directions, which have the certificates and CAs in use. */
-    public Stream<ReloadingTlsContext> sides() {
+    public Stream<ReloadingTlsContext> tlsContexts() {
         return Stream.concat(
-                Stream.ofNullable(listening).map(ServerTls::side),
-                Stream.ofNullable(dialing).map(ClientTls::side));
+                Stream.ofNullable(listening).map(ServerTls::tlsContext),
+                Stream.ofNullable(dialing).map(ClientTls::tlsContext));
     }
 
     private static List<String> hosts(List<ListenUrl> urls) {
@@ -87,7 +87,7 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
         return List.copyOf(hosts);
     }
 
-    private static void warnOfIgnored(TlsSettings given, List<ListenUrl> urls, Log log) {
+    private static void warnOfIgnoredTlsFlags(TlsSettings given, List<ListenUrl> urls, Log log) {
         for (ListenUrl url : urls) {
             if (url.isSecure()) {
                 continue;

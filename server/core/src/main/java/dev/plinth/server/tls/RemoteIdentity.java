@@ -14,6 +14,6 @@ import org.jspecify.annotations.Nullable;
 public record RemoteIdentity(SSLSession session, String commonName, String serverName) {
     /** The client of a connection; null without TLS. */
     public static @Nullable RemoteIdentity of(Channel channel) {
-        return channel.attr(AcceptedConnection.IDENTITY).get();
+        return channel.attr(PostHandshakeCheck.IDENTITY).get();
     }
 }

@@ -9,9 +9,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records the server name (SNI) in a client's TLS ClientHello, and leaves the pipeline. The TLS
- * engines cannot be asked for that name: the JDK's engine is set to ignore the name, and a resumed
- * session may have the name of an earlier connection.
+ * Records the server name (SNI) in a client's TLS ClientHello, and then removes itself from the
+ * pipeline. The TLS engines cannot be asked for that name: the JDK's engine is set to ignore the
+ * name, and a resumed session may have the name of an earlier connection.
  */
 final class ServerNameSniffer extends AbstractSniHandler<Boolean> {
     private static final AttributeKey<String> NAME =
@@ -29,7 +29,7 @@ final class ServerNameSniffer extends AbstractSniHandler<Boolean> {
      * The server name that a connection's client has asked for, in lower case; empty if it has sent
      * none.
      */
-    static String of(Channel connection) {
+    static String serverNameOf(Channel connection) {
         return Objects.requireNonNullElse(connection.attr(NAME).get(), "");
     }
 

@@ -1,9 +1,9 @@
 package dev.plinth.server.tls;
 
 import dev.plinth.server.config.TlsSettings;
-import dev.plinth.server.handshake.EngineSelector;
 import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsEngine;
+import dev.plinth.server.handshake.TlsEngineSelector;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogRateLimiter;
 import dev.plinth.server.sockets.TlsFastPath;
@@ -23,21 +23,21 @@ import javax.net.ssl.SSLException;
 /** TLS for accepted connections. Thread-safe. */
 public final class ServerTls {
     /** The protocols for ALPN: HTTP/2, and HTTP/1.1 for clients that do not support it. */
-    public static final List<String> HTTP = List.of("h2", "http/1.1");
+    public static final List<String> HTTP_PROTOCOLS = List.of("h2", "http/1.1");
 
-    static final int HANDSHAKE_MILLIS = 10_000;
+    static final int HANDSHAKE_TIMEOUT_MILLIS = 10_000;
 
-    private final ReloadingTlsContext side;
+    private final ReloadingTlsContext tlsContext;
     private final TlsSettings settings;
-    private final AcceptedConnection.Rules rules;
+    private final PostHandshakeCheck.Rules rules;
     private final boolean isOptional;
 
     private ServerTls(
-            ReloadingTlsContext side,
+            ReloadingTlsContext tlsContext,
             TlsSettings settings,
-            AcceptedConnection.Rules rules,
+            PostHandshakeCheck.Rules rules,
             boolean isOptional) {
-        this.side = side;
+        this.tlsContext = tlsContext;
         this.settings = settings;
         this.rules = rules;
         this.isOptional = isOptional;
@@ -47,8 +47,8 @@ public final class ServerTls {
      * Reads the files. As in etcd, a certificate that others will refuse does not prevent the
      * start.
      *
-     * @param endpoint type of listener, {@code client}, {@code metrics} or {@code peer}, for the
-     *     log
+     * @param listenerType type of listener, {@code client}, {@code metrics} or {@code peer}, for
+     *     the log
      * @param protocols protocols to offer through ALPN; the first one that both sides support is
      *     used
      * @param lookups runs DNS lookups
@@ -56,7 +56,7 @@ public final class ServerTls {
      */
     public static ServerTls open(
             TlsSettings settings,
-            String endpoint,
+            String listenerType,
             List<String> protocols,
             Executor lookups,
             InstantSource clock,
@@ -64,40 +64,44 @@ public final class ServerTls {
             throws TlsException {
         TlsProfiles.check(settings);
         if (!settings.hasCertificate()) {
-            throw new TlsException("no certificate and key for " + endpoint + " listeners");
+            throw new TlsException("no certificate and key for " + listenerType + " listeners");
         }
-        ReloadingTlsContext side =
+        ReloadingTlsContext tlsContext =
                 LoggingReloadListener.open(TlsProfiles.listening(settings, protocols), clock, log);
-        Identity own = Objects.requireNonNull(side.identity());
-        RefusedCertificate flaw = side.flaw(own);
+        Identity identity = Objects.requireNonNull(tlsContext.identity());
+        RefusedCertificate flaw = tlsContext.expectedRefusal(identity);
         if (flaw != null) {
             log.warn(
-                    "others may refuse the certificate of the " + endpoint + " endpoint",
+                    "others may refuse the certificate of the " + listenerType + " endpoint",
                     "cert-file",
-                    own.file().toString(),
+                    identity.file().toString(),
                     "error",
                     flaw.getMessage());
         }
         try {
             // Build the TLS context now, so that an error prevents the start.
-            var _ = side.context(/* host= */ "");
+            var _ = tlsContext.context(/* host= */ "");
         } catch (SSLException e) {
-            throw new TlsException("TLS cannot be set up with " + own + ": " + e.getMessage(), e);
+            throw new TlsException(
+                    "TLS cannot be set up with " + identity + ": " + e.getMessage(), e);
         }
         // The reason why the faster BoringSSL cannot use this certificate, if there is one.
-        String obstacle = TlsEngine.obstacle(own.certificate());
+        String obstacle = TlsEngine.whyNotBoringSsl(identity.certificate());
         if (obstacle != null) {
-            log.info("the " + endpoint + " endpoint uses the JDK's TLS engine", "reason", obstacle);
+            log.info(
+                    "the " + listenerType + " endpoint uses the JDK's TLS engine",
+                    "reason",
+                    obstacle);
         }
-        Path revoked = settings.revoked();
+        Path crlFile = settings.crlFile();
         return new ServerTls(
-                side,
+                tlsContext,
                 settings,
-                new AcceptedConnection.Rules(
-                        endpoint,
-                        revoked == null ? null : new RevocationList(revoked),
-                        settings.matchesAddress(),
-                        side.fallbacks(),
+                new PostHandshakeCheck.Rules(
+                        listenerType,
+                        crlFile == null ? null : new RevocationList(crlFile),
+                        settings.checksAddress(),
+                        tlsContext.fallbacks(),
                         lookups,
                         new LogRateLimiter(clock),
                         log),
@@ -105,50 +109,55 @@ public final class ServerTls {
     }
 
     /** Returns a copy for a listener that also accepts connections without TLS. */
-    ServerTls optional() {
-        return new ServerTls(side, settings, rules, /* isOptional= */ true);
+    ServerTls allowingPlainText() {
+        return new ServerTls(tlsContext, settings, rules, /* isOptional= */ true);
     }
 
     /**
      * Sets up a connection that a listener has accepted. If TLS is optional there, the client's
      * first byte decides.
      *
-     * @param secured adds the handlers that follow TLS
-     * @param plain adds the handlers of a connection without TLS
+     * @param addHandlersAfterTls adds the handlers that follow TLS
+     * @param addPlainHandlers adds the handlers of a connection without TLS
      */
-    public void accept(Channel connection, Runnable secured, Runnable plain) throws SSLException {
+    public void accept(Channel connection, Runnable addHandlersAfterTls, Runnable addPlainHandlers)
+            throws SSLException {
         if (isOptional) {
-            connection.pipeline().addLast(new OptionalTls(this, secured, plain));
+            connection
+                    .pipeline()
+                    .addLast(new OptionalTls(this, addHandlersAfterTls, addPlainHandlers));
         } else {
-            secure(connection);
-            secured.run();
+            addTlsHandlers(connection);
+            addHandlersAfterTls.run();
         }
     }
 
     /** The certificate, CAs and settings of this listener. */
-    public ReloadingTlsContext side() {
-        return side;
+    public ReloadingTlsContext tlsContext() {
+        return tlsContext;
     }
 
     /**
      * Adds TLS at the end of a connection's pipeline. The following handlers see decrypted data,
      * and only from accepted clients.
      */
-    public void secure(Channel connection) throws SSLException {
+    public void addTlsHandlers(Channel connection) throws SSLException {
         ChannelPipeline pipeline = connection.pipeline();
-        String host = AcceptedConnection.host(connection);
+        String host = PostHandshakeCheck.host(connection);
         pipeline.addLast(new ServerNameSniffer());
-        // BoringSSL refuses some good client certificates, so EngineSelector chooses between it and
+        // BoringSSL refuses some good client certificates, so TlsEngineSelector chooses between it
+        // and
         // the JDK's engine for each connection.
         if (settings.demandsCertificate()) {
             TlsFastPath.addAround(
-                    new EngineSelector(side, settings.isForPeers(), host, HANDSHAKE_MILLIS),
+                    new TlsEngineSelector(
+                            tlsContext, settings.isForPeers(), host, HANDSHAKE_TIMEOUT_MILLIS),
                     pipeline);
         } else {
-            SslHandler handler = side.context(host).newHandler(connection.alloc());
-            handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);
+            SslHandler handler = tlsContext.context(host).newHandler(connection.alloc());
+            handler.setHandshakeTimeoutMillis(HANDSHAKE_TIMEOUT_MILLIS);
             TlsFastPath.addAround(handler, pipeline);
         }
-        pipeline.addLast(new AcceptedConnection(rules));
+        pipeline.addLast(new PostHandshakeCheck(rules));
     }
 }

@@ -39,7 +39,7 @@ final class TlsProfiles {
      * These names are accepted, but the JDK does not support most of them, so no connection will
      * use them.
      */
-    private static final Set<String> WEAK =
+    private static final Set<String> WEAK_SUITES =
             Set.of(
                     "TLS_RSA_WITH_RC4_128_SHA",
                     "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
@@ -55,7 +55,7 @@ final class TlsProfiles {
                     "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256");
 
     /** Go's two older names, which lack the suffix {@code _SHA256}. */
-    private static final Set<String> WITHOUT_HASH =
+    private static final Set<String> LEGACY_SUITE_NAMES =
             Set.of(
                     "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305",
                     "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305");
@@ -83,13 +83,13 @@ final class TlsProfiles {
                         ? settings.certificate()
                         : settings.dialCertificate(),
                 settings.dialKey() == null ? settings.key() : settings.dialKey(),
-                settings.isAutomatic() ? null : trust(settings),
+                settings.isAutoTls() ? null : trust(settings),
                 offer(settings, List.of()));
     }
 
     private static TlsProfile.Trust trust(TlsSettings settings) {
         return new TlsProfile.Trust(
-                settings.authorities(),
+                settings.caFile(),
                 settings.allowedNames(),
                 settings.allowedHosts(),
                 settings.isForPeers());
@@ -158,9 +158,9 @@ final class TlsProfiles {
             if (TLS13_SUITES.contains(name)) {
                 continue;
             }
-            if (WITHOUT_HASH.contains(name)) {
+            if (LEGACY_SUITE_NAMES.contains(name)) {
                 suites.add(name + "_SHA256");
-            } else if (DEFAULT_SUITES.contains(name) || WEAK.contains(name)) {
+            } else if (DEFAULT_SUITES.contains(name) || WEAK_SUITES.contains(name)) {
                 suites.add(name);
             } else {
                 throw new TlsException("unexpected TLS cipher suite \"" + name + "\"");

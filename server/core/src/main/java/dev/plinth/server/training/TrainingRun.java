@@ -24,11 +24,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The main class of {@code plinth train}. It runs members under every kind of load for a few
- * seconds: one that is alone, at its first start and after a restart, and a cluster of three. All
- * of them serve clients with and without mutual TLS, and use mutual TLS between peers. The virtual
- * machine records which classes they need and which of their methods are hot. The launcher makes it
- * save this profile. A server that starts with the profile is ready sooner, and is fast sooner.
+ * The main class of {@code plinth train}. It runs a single member, both at its first start and
+ * after a restart, and a cluster of three. It puts them under every kind of load for a few seconds.
+ * All of them serve clients with and without mutual TLS, and use mutual TLS between peers. The JVM
+ * records which classes they need and which of their methods are hot. The launcher makes the JVM
+ * save this profile as an AOT cache. A server that starts with the profile is ready sooner, and is
+ * fast sooner.
  *
  * <p>The load runs in another process. Every server would otherwise load the classes of its
  * clients, and compile their methods.
@@ -49,37 +50,40 @@ public final class TrainingRun {
                     name, "127.0.0." + lastOctet, ports.next(), ports.next(), ports.next());
         }
 
-        String client() {
+        String clientEndpoint() {
             return host + ":" + clientPort;
         }
 
-        String tlsClient() {
+        String tlsClientEndpoint() {
             return host + ":" + tlsPort;
         }
 
-        String peer() {
+        String peerUrl() {
             return "https://127.0.0.1:" + peerPort;
         }
 
-        List<String> flags(String data, String folder, List<Address> cluster) {
+        List<String> flags(String dataDir, String certificateDir, List<Address> cluster) {
             String members =
                     cluster.stream()
-                            .map(address -> address.name + "=" + address.peer())
+                            .map(address -> address.name + "=" + address.peerUrl())
                             .collect(Collectors.joining(","));
             return List.of(
                     "--name=" + name,
-                    "--data-dir=" + data,
-                    "--listen-client-urls=http://" + client() + ",https://" + tlsClient(),
-                    "--advertise-client-urls=http://" + client(),
-                    "--listen-peer-urls=" + peer(),
-                    "--initial-advertise-peer-urls=" + peer(),
+                    "--data-dir=" + dataDir,
+                    "--listen-client-urls=http://"
+                            + clientEndpoint()
+                            + ",https://"
+                            + tlsClientEndpoint(),
+                    "--advertise-client-urls=http://" + clientEndpoint(),
+                    "--listen-peer-urls=" + peerUrl(),
+                    "--initial-advertise-peer-urls=" + peerUrl(),
                     "--initial-cluster=" + members,
-                    "--cert-file=" + folder + "/client.crt",
-                    "--key-file=" + folder + "/client.key",
-                    "--trusted-ca-file=" + folder + "/client.crt",
-                    "--peer-cert-file=" + folder + "/peer.crt",
-                    "--peer-key-file=" + folder + "/peer.key",
-                    "--peer-trusted-ca-file=" + folder + "/peer.crt",
+                    "--cert-file=" + certificateDir + "/client.crt",
+                    "--key-file=" + certificateDir + "/client.key",
+                    "--trusted-ca-file=" + certificateDir + "/client.crt",
+                    "--peer-cert-file=" + certificateDir + "/peer.crt",
+                    "--peer-key-file=" + certificateDir + "/peer.key",
+                    "--peer-trusted-ca-file=" + certificateDir + "/peer.crt",
                     // As kubeadm sets them.
                     "--peer-client-cert-auth=true",
                     "--snapshot-count=10000",
@@ -110,11 +114,14 @@ public final class TrainingRun {
     }
 
     private static int train(
-            String folder, Iterator<Integer> ports, String loadPath, String loadClass)
+            String folder,
+            Iterator<Integer> ports,
+            String workloadClassPath,
+            String workloadMainClass)
             throws Exception {
-        String allJars = System.getProperty("java.class.path") + ":" + loadPath;
+        String allJars = System.getProperty("java.class.path") + ":" + workloadClassPath;
         // The class is named by a string, because a class literal would put it into the AOT cache.
-        if (run(
+        if (runJava(
                         allJars,
                         TrainingRun.class.getPackageName() + ".TrainingCertificates",
                         List.of(folder))
@@ -132,7 +139,7 @@ public final class TrainingRun {
         // A first start through the real main method, so that the profile covers it and the first
         // calls of the warm-up. The rest of the warm-up is turned off, because it would compete
         // with the load.
-        System.setProperty(WarmUp.MILLICORES, "0");
+        System.setProperty(WarmUp.MILLICORES_PROPERTY, "0");
         List<String> command = new ArrayList<>(List.of("server"));
         command.addAll(alone.flags(folder + "/alone", folder, List.of(alone)));
         new Thread(() -> Main.main(command.toArray(String[]::new)), "main").start();
@@ -146,17 +153,17 @@ public final class TrainingRun {
             var _ = start(member.flags(folder + "/" + member.name(), folder, cluster));
         }
         int code =
-                run(
-                        loadPath,
-                        loadClass,
+                runJava(
+                        workloadClassPath,
+                        workloadMainClass,
                         List.of(
                                 folder + "/client.crt",
                                 folder + "/client.key",
-                                alone.client(),
-                                alone.tlsClient(),
-                                cluster.getFirst().client(),
+                                alone.clientEndpoint(),
+                                alone.tlsClientEndpoint(),
+                                cluster.getFirst().clientEndpoint(),
                                 cluster.stream()
-                                        .map(Address::tlsClient)
+                                        .map(Address::tlsClientEndpoint)
                                         .collect(Collectors.joining(","))));
         awaitCompilers();
         return code;
@@ -210,7 +217,7 @@ public final class TrainingRun {
     }
 
     /** Runs a Java program, and returns its exit code. */
-    private static int run(String path, String mainClass, List<String> arguments)
+    private static int runJava(String classPath, String mainClass, List<String> arguments)
             throws IOException, InterruptedException {
         List<String> command =
                 new ArrayList<>(
@@ -221,7 +228,7 @@ public final class TrainingRun {
                                 "--enable-native-access=ALL-UNNAMED",
                                 "--sun-misc-unsafe-memory-access=allow",
                                 "--class-path",
-                                forChild(path),
+                                forChild(classPath),
                                 mainClass));
         arguments.forEach(argument -> command.add(forChild(argument)));
         return new ProcessBuilder(command).inheritIO().start().waitFor();

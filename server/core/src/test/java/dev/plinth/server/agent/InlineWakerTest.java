@@ -58,7 +58,7 @@ final class InlineWakerTest {
 
     @Test
     void logWriterLeavesItsTurnToThePeersLoop() throws InterruptedException {
-        turns.runWithPeers();
+        turns.runOnPeerLoop();
         loop.submit(() -> {}).sync();
         assertThat(events).containsExactly("turn on the event loop");
     }
@@ -83,11 +83,11 @@ final class InlineWakerTest {
                                 loop.execute(() -> {});
                             }
                             turns.runSoon();
-                            turns.runWithPeers();
+                            turns.runOnPeerLoop();
                         })
                 .sync();
         loop.submit(() -> {}).sync();
-        turns.runWithPeers();
+        turns.runOnPeerLoop();
         loop.submit(() -> {}).sync();
         assertThat(events).containsExactly("wake", "wake", "turn on the event loop");
     }

@@ -21,13 +21,13 @@ final class TimerBudgetTest {
         long now = 0;
         for (int i = 0; i < 10 * groups; i++) {
             now = ticks.remove();
-            long interval = TICK + budget.book(now + TICK);
+            long interval = TICK + budget.reserve(now + TICK);
             assertThat(interval).isLessThanOrEqualTo(millis * MILLI);
             if (i >= 9 * groups) {
                 assertThat(interval).isEqualTo(millis * MILLI);
             }
             ticks.add(now + interval);
         }
-        assertThat(budget.book(now + 6 * TICK)).as("the delay after a pause").isZero();
+        assertThat(budget.reserve(now + 6 * TICK)).as("the delay after a pause").isZero();
     }
 }

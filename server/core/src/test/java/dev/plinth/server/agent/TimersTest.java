@@ -16,7 +16,7 @@ class TimersTest {
     void aFinishedTaskNoLongerWakesTheThread() {
         AtomicLong now = new AtomicLong();
         Timers timers = new Timers(TestClock.ofNanos(now::get));
-        timers.until(10, () -> now.get() >= 10);
+        timers.repeatUntil(10, () -> now.get() >= 10);
         timers.every(100, () -> {});
         assertThat(timers.doWork()).isEqualTo(2);
         assertThat(timers.idleNanosMax()).isEqualTo(10);
@@ -32,14 +32,14 @@ class TimersTest {
         AtomicInteger wakes = new AtomicInteger();
         Timers timers = new Timers(TestClock.ofNanos(now::get));
         timers.every(Timers.STEP_NANOS / 3, () -> {});
-        timers.quiesceAtMost(limit::get);
+        timers.addSleepLimit(limit::get);
         timers.quiesceWhenIdle(Timers.AWAKE_NANOS / Timers.STEP_NANOS, wakes::incrementAndGet);
         timers.doWork();
         assertThat(timers.idleNanosMax()).isEqualTo(Timers.STEP_NANOS);
 
         now.set(Timers.AWAKE_NANOS);
         timers.doWork();
-        assertThat(timers.idleNanosMax()).isEqualTo(Timers.QUIESCENT_NANOS);
+        assertThat(timers.idleNanosMax()).isEqualTo(Timers.QUIESCENT_INTERVAL_NANOS);
         limit.set(3 * Timers.STEP_NANOS);
         assertThat(timers.idleNanosMax()).isEqualTo(3 * Timers.STEP_NANOS);
         limit.set(0);
@@ -55,16 +55,18 @@ class TimersTest {
 
     @Test
     void storesThatBecomeIdleTogetherTidyUpAtDifferentTimes() {
-        long loadEndNanos = 2 * Timers.QUIESCENT_NANOS - Timers.STEP_NANOS;
+        long loadEndNanos = 2 * Timers.QUIESCENT_INTERVAL_NANOS - Timers.STEP_NANOS;
         Set<Long> times = new HashSet<>();
         for (long store = 1; store <= 20; store++) {
             AtomicLong now = new AtomicLong();
             List<Long> runs = new ArrayList<>();
             Timers timers = new Timers(TestClock.ofNanos(now::get));
             timers.every(Timers.STEP_NANOS, () -> {});
-            timers.every(Timers.QUIESCENT_NANOS, () -> runs.add(now.get()));
+            timers.every(Timers.QUIESCENT_INTERVAL_NANOS, () -> runs.add(now.get()));
             timers.quiesceWhenIdle(store, () -> {});
-            for (; now.get() < 4 * Timers.QUIESCENT_NANOS; now.addAndGet(timers.idleNanosMax())) {
+            for (;
+                    now.get() < 4 * Timers.QUIESCENT_INTERVAL_NANOS;
+                    now.addAndGet(timers.idleNanosMax())) {
                 if (now.get() < loadEndNanos) {
                     timers.noteActivity();
                 }
@@ -79,7 +81,7 @@ class TimersTest {
     void activityRunsAnAwaitedTaskAtOnce() {
         AtomicInteger turns = new AtomicInteger();
         Timers timers = new Timers(TestClock.STOPPED);
-        timers.until(10, () -> turns.incrementAndGet() == 2);
+        timers.repeatUntil(10, () -> turns.incrementAndGet() == 2);
         timers.quiesceWhenIdle(0, () -> {});
         timers.doWork();
         timers.noteActivity();

@@ -11,7 +11,9 @@ final class BootstrapTest {
     @Test
     void startWithoutALogForcesNoCluster() {
         ServerConfig flags = WholeMember.config(List.of("--force-new-cluster"));
-        assertThat(Bootstrap.settings(flags, false, true).cluster().forceNewCluster()).isTrue();
-        assertThat(Bootstrap.settings(flags, false, false).cluster().forceNewCluster()).isFalse();
+        assertThat(Bootstrap.effectiveConfig(flags, false, true).cluster().forceNewCluster())
+                .isTrue();
+        assertThat(Bootstrap.effectiveConfig(flags, false, false).cluster().forceNewCluster())
+                .isFalse();
     }
 }

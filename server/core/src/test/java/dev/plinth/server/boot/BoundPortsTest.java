@@ -35,7 +35,7 @@ class BoundPortsTest {
                         "--listen-client-urls=" + clientUrl,
                         "--advertise-client-urls=http://127.0.0.1:1");
         return new BoundPorts(
-                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
+                ConfigRules.buildConfig(new FlagParser(FlagTable.standard()).parse(flags).values())
                         .listeners(),
                 loops,
                 new SocketTable(QuietLog.create()));
@@ -92,7 +92,7 @@ class BoundPortsTest {
             ports.bind(data);
             Files.createDirectory(data);
 
-            assertThat(ports.client().getFirst().socket().channel().isActive()).isTrue();
+            assertThat(ports.client().getFirst().getOrBindSocket().channel().isActive()).isTrue();
         }
     }
 
@@ -101,7 +101,7 @@ class BoundPortsTest {
         try (BoundPorts ports = ports(peerPort, "http://127.0.0.1:0")) {
             ports.bind(dir);
             try (Socket peer = new Socket(InetAddress.getLoopbackAddress(), peerPort)) {
-                ports.peer().getFirst().turnAway();
+                ports.peer().getFirst().rejectConnections();
 
                 peer.setSoTimeout(60_000);
                 assertThat(peer.getInputStream().read()).isEqualTo(-1);

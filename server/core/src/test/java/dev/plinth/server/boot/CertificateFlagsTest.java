@@ -105,8 +105,8 @@ class CertificateFlagsTest {
     void givenCertificatesSwitchAutoTlsOff() {
         TlsSettings peers =
                 peers("--peer-auto-tls", "--peer-cert-file=a.pem", "--peer-key-file=b.pem");
-        assertThat(peers.isAutomatic()).isFalse();
-        assertThat(peers("--peer-auto-tls").isAutomatic()).isTrue();
+        assertThat(peers.isAutoTls()).isFalse();
+        assertThat(peers("--peer-auto-tls").isAutoTls()).isTrue();
     }
 
     /** No member could connect to another one, because no CA has signed their certificates. */
@@ -118,7 +118,7 @@ class CertificateFlagsTest {
                         "--peer-client-cert-auth",
                         "--peer-trusted-ca-file=ca.pem");
         assertThat(peers.demandsCertificate()).isFalse();
-        assertThat(peers.authorities()).isNull();
+        assertThat(peers.caFile()).isNull();
     }
 
     private static TlsSettings peers(String... flags) {
@@ -127,12 +127,12 @@ class CertificateFlagsTest {
 
     @Test
     void peerSkipClientSanVerificationSkipsAddresses() {
-        assertThat(WholeMember.config(List.of()).peers().tls().matchesAddress()).isTrue();
+        assertThat(WholeMember.config(List.of()).peers().tls().checksAddress()).isTrue();
         assertThat(
                         WholeMember.config(List.of("--peer-skip-client-san-verification"))
                                 .peers()
                                 .tls()
-                                .matchesAddress())
+                                .checksAddress())
                 .isFalse();
     }
 }

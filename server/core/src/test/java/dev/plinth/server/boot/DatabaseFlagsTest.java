@@ -8,7 +8,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.state.storage.BackendOpener;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.PageDamage;
-import dev.plinth.server.state.storage.StartDefragmentation;
+import dev.plinth.server.state.storage.StartupDefragmentation;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
@@ -111,12 +111,12 @@ class DatabaseFlagsTest {
         }
         try (Backend backend = open()) {
             long full = backend.sizeBytes();
-            new StartDefragmentation(0, log.log()).run(backend, new SystemClock());
+            new StartupDefragmentation(0, log.log()).run(backend, new SystemClock());
             assertThat(log.text()).doesNotContain("defragment");
-            new StartDefragmentation(100, log.log()).run(backend, new SystemClock());
+            new StartupDefragmentation(100, log.log()).run(backend, new SystemClock());
             assertThat(log.text()).contains("Skipping defragmentation");
             assertThat(backend.sizeBytes()).isEqualTo(full);
-            new StartDefragmentation(1, log.log()).run(backend, new SystemClock());
+            new StartupDefragmentation(1, log.log()).run(backend, new SystemClock());
             assertThat(backend.sizeBytes()).isLessThan(full / 2);
         }
     }

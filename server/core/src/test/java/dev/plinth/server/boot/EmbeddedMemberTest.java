@@ -37,7 +37,7 @@ class EmbeddedMemberTest {
     private final String secondPeer = "http://127.0.0.1:" + LoopbackPorts.free();
 
     private EmbeddedMember start(
-            String name, String peer, int port, CompletableFuture<EmbeddedMember.End> end)
+            String name, String peer, int port, CompletableFuture<EmbeddedMember.EndReason> end)
             throws Exception {
         String client = "http://127.0.0.1:" + port;
         return EmbeddedMember.start(
@@ -102,8 +102,8 @@ class EmbeddedMemberTest {
     void removedMemberClosesAndTellsTheProgram() throws Exception {
         int firstPort = LoopbackPorts.free();
         int secondPort = LoopbackPorts.free();
-        CompletableFuture<EmbeddedMember.End> firstEnd = new CompletableFuture<>();
-        CompletableFuture<EmbeddedMember.End> secondEnd = new CompletableFuture<>();
+        CompletableFuture<EmbeddedMember.EndReason> firstEnd = new CompletableFuture<>();
+        CompletableFuture<EmbeddedMember.EndReason> secondEnd = new CompletableFuture<>();
         try (EmbeddedMember first = start("a", firstPeer, firstPort, firstEnd);
                 EmbeddedMember second = start("b", secondPeer, secondPort, secondEnd)) {
             first.awaitServing(LIMIT);
@@ -113,7 +113,7 @@ class EmbeddedMemberTest {
             String removed = post(firstPort, "remove", "{\"ID\":\"" + id.group(1) + "\"}");
             assertThat(removed).contains("\"name\":\"a\"").doesNotContain("\"name\":\"b\"");
             assertThat(secondEnd.get(LIMIT.toSeconds(), TimeUnit.SECONDS))
-                    .isEqualTo(EmbeddedMember.End.REMOVED);
+                    .isEqualTo(EmbeddedMember.EndReason.REMOVED);
             assertThatThrownBy(
                             () -> new Socket(InetAddress.getLoopbackAddress(), secondPort).close())
                     .isInstanceOf(ConnectException.class);

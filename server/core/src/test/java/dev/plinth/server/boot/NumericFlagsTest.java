@@ -62,16 +62,16 @@ class NumericFlagsTest {
 
     private static List<GoFlag> numeric() {
         return FlagTable.standard().all().stream()
-                .filter(flag -> flag.standing() instanceof GoFlag.Standing.Active)
+                .filter(flag -> flag.status() instanceof GoFlag.Status.Active)
                 .filter(flag ->
-                        flag.type() instanceof FlagSyntax.Whole
-                                || flag.type() instanceof FlagSyntax.Time)
+                        flag.type() instanceof FlagSyntax.WholeNumber
+                                || flag.type() instanceof FlagSyntax.Duration)
                 .toList();
     }
 
     private static String value(GoFlag flag, End end) {
         return switch (flag.type()) {
-            case FlagSyntax.Whole(BigInteger min, BigInteger max) ->
+            case FlagSyntax.WholeNumber(BigInteger min, BigInteger max) ->
                     switch (end) {
                         case LEAST -> min.toString();
                         case ZERO -> "0";
@@ -135,7 +135,7 @@ class NumericFlagsTest {
     }
 
     private static ServerConfig conclude(List<String> flags) throws Exception {
-        return ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
+        return ConfigRules.buildConfig(new FlagParser(FlagTable.standard()).parse(flags).values());
     }
 
     /** Starts a member with these flags and returns its response to a put. */
@@ -164,7 +164,7 @@ class NumericFlagsTest {
     void zeroSelectsTheDefault() throws Exception {
         ServerConfig config =
                 conclude(List.of("--auth-token-ttl=0", "--snapshot-catchup-entries=0"));
-        assertThat(Duration.ofNanos(config.auth().tokenNanos())).hasSeconds(300);
+        assertThat(Duration.ofNanos(config.auth().tokenTtlNanos())).hasSeconds(300);
         assertThat(config.raft().catchUpEntries()).isEqualTo(5000);
     }
 
@@ -173,7 +173,7 @@ class NumericFlagsTest {
         for (GoFlag flag : numeric()) {
             List<String> beyond =
                     switch (flag.type()) {
-                        case FlagSyntax.Whole(BigInteger min, BigInteger max) ->
+                        case FlagSyntax.WholeNumber(BigInteger min, BigInteger max) ->
                                 List.of(
                                         min.subtract(BigInteger.ONE).toString(),
                                         max.add(BigInteger.ONE).toString());

@@ -199,8 +199,9 @@ class SameSettingsIT {
                     new ArrayList<>(
                             switch (syntax(name)) {
                                 case FlagSyntax.Bool() -> List.of("true", "false");
-                                case FlagSyntax.Whole(var _, var _) -> List.of("0", "1", "-1");
-                                case FlagSyntax.Time() -> List.of("0s", "1h", "-1s");
+                                case FlagSyntax.WholeNumber(var _, var _) ->
+                                        List.of("0", "1", "-1");
+                                case FlagSyntax.Duration() -> List.of("0s", "1h", "-1s");
                                 default -> List.of("");
                             });
             String initial = line.group(2);
@@ -278,8 +279,8 @@ class SameSettingsIT {
 
     private String yaml(String name, String value) {
         return switch (syntax(name)) {
-            case FlagSyntax.Time() -> String.valueOf(GoDuration.parseNanos(value));
-            case FlagSyntax.Bool(), FlagSyntax.Whole(var _, var _) -> value;
+            case FlagSyntax.Duration() -> String.valueOf(GoDuration.parseNanos(value));
+            case FlagSyntax.Bool(), FlagSyntax.WholeNumber(var _, var _) -> value;
             default ->
                     name.startsWith("proxy-")
                             ? value
@@ -333,7 +334,7 @@ class SameSettingsIT {
                             ? new FlagParser(table).parse(start.flags()).values()
                             : ConfigFile.read(start.file(), table);
             Environment.apply(start.variables(), values);
-            ServerConfig config = ConfigRules.conclude(values);
+            ServerConfig config = ConfigRules.buildConfig(values);
             LogSetup.configure(quiet(), config.log());
             try (EmbeddedMember member =
                     EmbeddedMember.start(config, new SystemClock(), quiet(), _ -> {})) {

@@ -3,9 +3,9 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.clients.http.HttpListener;
-import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.NonGrpcHandlers;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.harness.LoopbackPorts;
@@ -27,8 +27,8 @@ class SocketFlagsTest {
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
 
     /** Closes the connection at once, which leaves it in TIME_WAIT on the port. */
-    private static final PlainHttp CLOSES_AT_ONCE =
-            new PlainHttp() {
+    private static final NonGrpcHandlers CLOSES_AT_ONCE =
+            new NonGrpcHandlers() {
                 @Override
                 public void serve(ChannelPipeline pipeline) {
                     var _ = pipeline.close();
@@ -40,7 +40,7 @@ class SocketFlagsTest {
                 }
 
                 @Override
-                public RequestHandler sharedRequests() {
+                public RequestHandler http2RequestHandler() {
                     throw new AssertionError("no gRPC here");
                 }
             };
@@ -56,9 +56,9 @@ class SocketFlagsTest {
                 SocketLoops other = SocketLoops.open(1, true);
                 SocketLoops alone = SocketLoops.open(1);
                 HttpListener first = HttpListener.start(ANY_PORT, sharing, null, CLOSES_AT_ONCE)) {
-            PortCheck.check(urls(first), true);
+            ListenAddresses.checkBindable(urls(first), true);
             HttpListener.start(first.address(), other, null, CLOSES_AT_ONCE).close();
-            assertThatThrownBy(() -> PortCheck.check(urls(first), false))
+            assertThatThrownBy(() -> ListenAddresses.checkBindable(urls(first), false))
                     .isInstanceOf(StartException.class)
                     .hasMessageContaining("address already in use");
             assertThatThrownBy(
@@ -73,7 +73,7 @@ class SocketFlagsTest {
         List<ListenUrl> urls =
                 ListenUrl.parseList(
                         "http://127.0.0.1:%d,http://localhost:%d".formatted(port, port));
-        assertThatThrownBy(() -> PortCheck.check(urls, false))
+        assertThatThrownBy(() -> ListenAddresses.checkBindable(urls, false))
                 .isInstanceOf(StartException.class)
                 .hasMessage("listen tcp localhost:" + port + ": bind: address already in use");
     }
@@ -88,7 +88,7 @@ class SocketFlagsTest {
                 assertThat(client.getInputStream().read()).isEqualTo(-1);
             }
             first.close();
-            PortCheck.check(urls(first), false);
+            ListenAddresses.checkBindable(urls(first), false);
             HttpListener.start(first.address(), sockets, null, CLOSES_AT_ONCE).close();
         }
     }

@@ -169,7 +169,7 @@ final class SteppedCluster implements AutoCloseable {
         Node node = new Node();
         var call = at.member().cluster().add(List.of(node.url), isLearner).toCompletableFuture();
         pass(1);
-        ClusterCalls.Added added = call.resultNow();
+        ClusterCalls.AddResult added = call.resultNow();
         node.joining =
                 new WholeMember.Joining(
                         added.member().id(), at.member().member().clusterId(), added.members());
@@ -224,7 +224,7 @@ final class SteppedCluster implements AutoCloseable {
             Snapshot announced = Objects.requireNonNull(pinned.message().snapshot());
             var incoming = to.links().received().begin(announced.metadata());
             incoming.write(ByteBuffer.wrap(database.toByteArray()));
-            var _ = incoming.keep(announced);
+            var _ = incoming.persist(announced);
             to.snapshots++;
             return to.links().inbox().receive(List.of(pinned.message()), () -> {});
         } catch (SuspectKeysException e) {

@@ -70,7 +70,7 @@ class SuspectLeaderTest {
         cluster.pass(10);
 
         assertThat(added.snapshots).isPositive();
-        assertThat(added.member().opened().alarms().suspects(added.id())).isTrue();
+        assertThat(added.member().opened().alarms().mayBeCorrupt(added.id())).isTrue();
         assertCanDisarm(added);
     }
 
@@ -111,7 +111,7 @@ class SuspectLeaderTest {
         leader.start(ALLOW);
         cluster.pass(15);
 
-        assertThat(behind.member().opened().alarms().suspects(behind.id())).isTrue();
+        assertThat(behind.member().opened().alarms().mayBeCorrupt(behind.id())).isTrue();
         assertCanDisarm(behind);
     }
 

@@ -12,11 +12,11 @@ import dev.plinth.server.agent.CallerRunsAgent;
 import dev.plinth.server.agent.InlineWaker;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.DamageSetup;
-import dev.plinth.server.boot.engine.Engine;
-import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.PromotionMetrics;
+import dev.plinth.server.boot.engine.StorageOpener;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
@@ -169,7 +169,7 @@ public final class WholeMember {
                         BackendOptions.DEFAULT.checkpointIntervalNanos(),
                         BackendOptions.DEFAULT.checkpointBytes(),
                         1 << 30,
-                        EngineOptions.SERVER.exactSnapshotCountMax(),
+                        EngineOptions.SERVER.forceCheckpointSnapshotCountMax(),
                         /* isElastic= */ false);
     }
 
@@ -184,7 +184,7 @@ public final class WholeMember {
     private final CallerRunsAgent wal;
     private final CallerRunsAgent apply;
     private final RunningParts parts;
-    private final Engine engine;
+    private final OpenedStorage engine;
     private final Consensus consensus;
     private final PeerTransport transport;
     private final LeaseCalls leases;
@@ -200,7 +200,7 @@ public final class WholeMember {
     private WholeMember(
             ThreadRules rules,
             RunningParts parts,
-            Engine engine,
+            OpenedStorage engine,
             Consensus consensus,
             PeerTransport transport,
             LeaseCalls leases,
@@ -230,7 +230,8 @@ public final class WholeMember {
     /** Parses the configuration from flags. */
     public static ServerConfig config(List<String> flags) {
         try {
-            return ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
+            return ConfigRules.buildConfig(
+                    new FlagParser(FlagTable.standard()).parse(flags).values());
         } catch (FlagException | ConfigException e) {
             throw new IllegalArgumentException(e);
         }
@@ -265,8 +266,8 @@ public final class WholeMember {
         EngineOptions server = EngineOptions.SERVER;
         BackendOptions backend = server.backend();
         Limits limits = around.limits();
-        Engine engine =
-                new EngineOpener(
+        OpenedStorage engine =
+                new StorageOpener(
                                 config,
                                 new EngineOptions(
                                         WalOptions.defaults()
@@ -293,27 +294,27 @@ public final class WholeMember {
                                 WalObserver.NONE,
                                 log)
                         .open(dir, plan, parts);
-        OpenedLog found = engine.found();
+        OpenedLog found = engine.openedLog();
         ThreadRules rules = new ThreadRules();
-        Engine seen = withLog(engine, rules.guard(around.logView().apply(found.log())));
+        OpenedStorage seen = withLog(engine, rules.guard(around.logView().apply(found.log())));
         return wired(config, around, rules, dir, parts, seen, found.log());
     }
 
     private static ClusterPlan plan(ServerConfig config, @Nullable Joining joining)
             throws StartException {
         return joining == null
-                ? new NewCluster(config).founded()
+                ? new NewCluster(config).planFromFlags()
                 : new ClusterPlan(
                         new WalMetadata(joining.memberId(), joining.clusterId()),
                         List.of(),
                         joining.members());
     }
 
-    private static Engine withLog(Engine engine, EntryLog log) {
-        OpenedLog found = engine.found();
-        return new Engine(
+    private static OpenedStorage withLog(OpenedStorage engine, EntryLog log) {
+        OpenedLog found = engine.openedLog();
+        return new OpenedStorage(
                 engine.backend(),
-                engine.opener(),
+                engine.backendOpener(),
                 engine.store(),
                 engine.lessor(),
                 engine.alarms(),
@@ -328,8 +329,8 @@ public final class WholeMember {
                         found.entries(),
                         found.endFile(),
                         found.endOffset()),
-                engine.peers(),
-                engine.existing());
+                engine.initialPeers(),
+                engine.existingMembers());
     }
 
     private static WholeMember wired(
@@ -338,7 +339,7 @@ public final class WholeMember {
             ThreadRules rules,
             DataDir dir,
             RunningParts parts,
-            Engine engine,
+            OpenedStorage engine,
             EntryLog log)
             throws StartException {
         Clock clock = around.clock();
@@ -366,13 +367,16 @@ public final class WholeMember {
         core.consensus().applyWith(applier);
         PeerTransport transport =
                 around.network()
-                        .connect(core.consensus().receiver(), core.states(), core.received());
+                        .connect(
+                                core.consensus().receiver(),
+                                core.snapshotSource(),
+                                core.receivedSnapshots());
         ConsensusMember member = core.consensus().member();
         LeaseReaper reaper =
                 new LeaseReaper(
                         member, engine.lessor(), core.auth()::root, false, clock, around.log());
         Timers timers = new Timers(clock);
-        timers.every(500 * MILLI, reaper::turn);
+        timers.every(500 * MILLI, reaper::processDueLeases);
         timers.every(30 * SECOND, () -> purge(log, config));
         if (around.limits().isElastic()) {
             // Far more often than in a server, and also under load.
@@ -384,7 +388,7 @@ public final class WholeMember {
                     });
         }
         // Far more often than in a server, so that it meets snapshots that are being installed.
-        timers.every(250 * MILLI, () -> removeOvertaken(core.received(), engine));
+        timers.every(250 * MILLI, () -> removeOvertaken(core.receivedSnapshots(), engine));
         LocalLeases leases =
                 new LocalLeases(
                         member, engine.lessor(), REQUEST_BYTES_MAX, around.background(), clock);
@@ -413,7 +417,7 @@ public final class WholeMember {
                                     new Downgrades(member, around.log()),
                                     new Upgrades(
                                             member, _ -> null, threads.background(), around.log()));
-                    return core.services(
+                    return core.newServiceContext(
                             boot, engine, actions, threads, passwords, around.random());
                 };
         made.upkeep =
@@ -426,7 +430,7 @@ public final class WholeMember {
     private static void addUpkeep(
             Timers timers,
             dev.plinth.server.boot.engine.MemberContext boot,
-            Engine engine,
+            OpenedStorage engine,
             MemberCore core,
             PeerTransport transport,
             Runnable startAgain,
@@ -438,18 +442,18 @@ public final class WholeMember {
         timers.every(
                 100 * MILLI,
                 () -> {
-                    var _ = memberPublisher.turn();
-                    consensus.expire(boot.clock().monotonicNanos());
+                    var _ = memberPublisher.tryPublish();
+                    consensus.expireRequests(boot.clock().monotonicNanos());
                 });
         try {
             new DamageSetup(boot)
-                    .watch(
+                    .createTasks(
                             engine,
                             core,
                             new SuccessorFinder(
                                     consensus.member(),
                                     transport,
-                                    engine.alarms()::suspects,
+                                    engine.alarms()::mayBeCorrupt,
                                     fitToLead),
                             startAgain)
                     .accept(timers);
@@ -473,7 +477,7 @@ public final class WholeMember {
         }
     }
 
-    private static void removeOvertaken(ReceivedSnapshots received, Engine engine) {
+    private static void removeOvertaken(ReceivedSnapshots received, OpenedStorage engine) {
         try {
             received.removeBelow(engine.backend().get().consistentIndex());
         } catch (IOException e) {
@@ -559,8 +563,8 @@ public final class WholeMember {
             }
 
             @Override
-            public void runWithPeers() {
-                turns.runWithPeers();
+            public void runOnPeerLoop() {
+                turns.runOnPeerLoop();
             }
 
             @Override
@@ -671,7 +675,7 @@ public final class WholeMember {
 
     /** Entries after the snapshot that the log contained at the start. */
     public List<dev.plinth.raft.Entry> foundEntries() {
-        return engine.found().entries();
+        return engine.openedLog().entries();
     }
 
     /** Stops cleanly, like a server on a signal. */

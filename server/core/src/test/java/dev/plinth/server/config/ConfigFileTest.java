@@ -70,7 +70,8 @@ class ConfigFileTest {
 
     @Test
     void fileMaySetListenUrlsWithoutAdvertiseUrls() throws Exception {
-        ServerConfig config = ConfigRules.conclude(read("listen-client-urls: http://127.0.0.1:1"));
+        ServerConfig config =
+                ConfigRules.buildConfig(read("listen-client-urls: http://127.0.0.1:1"));
         assertThat(ListenUrl.texts(config.cluster().advertiseClient()))
                 .containsExactly("http://localhost:2379");
     }
@@ -100,14 +101,14 @@ class ConfigFileTest {
         List<String> own =
                 FlagTable.standard().all().stream()
                         .filter(flag -> flag.group() == GoFlag.Group.PLINTH)
-                        .filter(flag -> flag.type() instanceof FlagSyntax.Time)
+                        .filter(flag -> flag.type() instanceof FlagSyntax.Duration)
                         .map(GoFlag::name)
                         .toList();
         assertThat(own).contains("backup-retention", "scrub-interval", "autopilot-interval");
         for (String name : own) {
             FlagValues values = read(name + ": 1m30s");
             assertThat(values.nanos(name)).isEqualTo(90_000_000_000L);
-            assertThat(values.keyNotes()).isEmpty();
+            assertThat(values.keyWarnings()).isEmpty();
             assertThat(read(name + ": 0").nanos(name)).isZero();
             for (String bare : List.of("72", "'72'", "1.5", "259200")) {
                 assertThatThrownBy(() -> read(name + ": " + bare))
@@ -122,7 +123,7 @@ class ConfigFileTest {
     void ownDurationInNanosecondsStillWorksAndIsNamed() throws Exception {
         FlagValues values = read("backup-retention: 259200000000000");
         assertThat(values.text("backup-retention")).isEqualTo("72h0m0s");
-        assertThat(values.keyNotes().getFirst().problem()).contains("72h0m0s");
+        assertThat(values.keyWarnings().getFirst().problem()).contains("72h0m0s");
         assertThat(read("backup-interval: 2e8").text("backup-interval")).isEqualTo("200ms");
         // Three days in milliseconds.
         assertThatThrownBy(() -> read("backup-retention: 259200000"))

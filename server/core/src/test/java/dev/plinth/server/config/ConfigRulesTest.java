@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ConfigRulesTest {
     private static ServerConfig conclude(String... arguments) throws Exception {
         FlagValues values = new FlagParser(FlagTable.standard()).parse(List.of(arguments)).values();
-        return ConfigRules.conclude(values);
+        return ConfigRules.buildConfig(values);
     }
 
     @Test
@@ -58,7 +58,7 @@ class ConfigRulesTest {
                 new FlagParser(FlagTable.standard()).parse(List.of(flags.split(" "))).values();
         String host = AdvertisedHost.apply(values, () -> "10.0.0.9");
         assertThat(host).isEqualTo(advertised.contains("10.0.0.9") ? "10.0.0.9" : null);
-        assertThat(ListenUrl.texts(ConfigRules.conclude(values).cluster().advertisePeer()))
+        assertThat(ListenUrl.texts(ConfigRules.buildConfig(values).cluster().advertisePeer()))
                 .containsExactly(advertised);
     }
 
@@ -162,7 +162,7 @@ class ConfigRulesTest {
     @Test
     void variablesSetFlagsAndUnknownOnesAreReported() throws Exception {
         FlagValues values = new FlagParser(FlagTable.standard()).parse(List.of()).values();
-        List<Environment.Note> notes =
+        List<Environment.LogLine> notes =
                 Environment.apply(
                         Map.of(
                                 "ETCD_NAME", "a",
@@ -173,7 +173,7 @@ class ConfigRulesTest {
         assertThat(values.text("name")).isEqualTo("a");
         assertThat(values.isGiven("data-dir")).isFalse();
         assertThat(notes)
-                .extracting(Environment.Note::message)
+                .extracting(Environment.LogLine::message)
                 .containsExactly(
                         "recognized and used environment variable",
                         "unrecognized environment variable");

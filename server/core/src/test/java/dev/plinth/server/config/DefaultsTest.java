@@ -27,12 +27,12 @@ class DefaultsTest {
     }
 
     private static ServerConfig config(String... arguments) throws Exception {
-        return ConfigRules.conclude(parse(arguments));
+        return ConfigRules.buildConfig(parse(arguments));
     }
 
     /** The typed settings, and the texts from which the other parts read theirs. */
     private static Map<String, Object> settings(FlagValues values) throws Exception {
-        ServerConfig config = ConfigRules.conclude(values);
+        ServerConfig config = ConfigRules.buildConfig(values);
         Map<String, Object> settings = new LinkedHashMap<>();
         for (RecordComponent part : ServerConfig.class.getRecordComponents()) {
             settings.put(part.getName(), part.getAccessor().invoke(config));
@@ -65,7 +65,8 @@ class DefaultsTest {
         List<String> lines = new ArrayList<>();
         for (GoFlag flag : documented()) {
             boolean isInNanos =
-                    flag.type() instanceof FlagSyntax.Time && flag.group() != GoFlag.Group.PLINTH;
+                    flag.type() instanceof FlagSyntax.Duration
+                            && flag.group() != GoFlag.Group.PLINTH;
             String text = flag.defaultText();
             lines.add(
                     flag.name()

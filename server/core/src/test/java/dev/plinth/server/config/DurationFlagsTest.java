@@ -11,11 +11,11 @@ class DurationFlagsTest {
         FlagTable table = FlagTable.standard();
         for (GoFlag flag : table.all()) {
             FlagValues values = new FlagValues(table);
-            if (flag.isOwnDuration()) {
+            if (flag.isPlinthDuration()) {
                 values.set(flag, "1 h 30 m");
                 assertThat(values.text(flag.name())).isEqualTo("1h30m0s");
                 assertThatThrownBy(() -> values.set(flag, "1 5s")).hasMessage("parse error");
-            } else if (flag.type() instanceof FlagSyntax.Time) {
+            } else if (flag.type() instanceof FlagSyntax.Duration) {
                 assertThatThrownBy(() -> values.set(flag, "5 s")).hasMessage("parse error");
             }
         }

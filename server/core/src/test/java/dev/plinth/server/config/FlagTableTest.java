@@ -41,7 +41,7 @@ class FlagTableTest {
     void defaultsAreValid() {
         for (GoFlag flag : FlagTable.standard().all()) {
             if (!flag.defaultText().isEmpty() && !flag.takesAuto()) {
-                assertThat(flag.type().check(flag.defaultText()))
+                assertThat(flag.type().normalize(flag.defaultText()))
                         .as(flag.name())
                         .isEqualTo(flag.defaultText());
             }
@@ -63,8 +63,8 @@ class FlagTableTest {
         return switch (type) {
             case FlagSyntax.Text() -> "text";
             case FlagSyntax.Bool() -> "bool";
-            case FlagSyntax.Whole(var _, var _) -> "whole";
-            case FlagSyntax.Time() -> "time";
+            case FlagSyntax.WholeNumber(var _, var _) -> "whole";
+            case FlagSyntax.Duration() -> "time";
             case FlagSyntax.Choice(var _) -> "choice";
             case FlagSyntax.Urls() -> "urls";
             case FlagSyntax.Words() -> "words";

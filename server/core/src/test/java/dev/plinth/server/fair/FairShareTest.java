@@ -17,7 +17,7 @@ final class FairShareTest {
     private static final long MEASURED = 3 * SECOND;
 
     private final SimulatedMember member = new SimulatedMember(Long.getLong("plinth.fair.seed", 1));
-    private final Flow main = member.scheduler.open("main", () -> 0);
+    private final Flow main = member.scheduler.openKeyspace("main", () -> 0);
 
     private Load polite(Flow keyspace) {
         return member.new Load(SMALL, 20 * MILLI).on(keyspace.connection("", "polite"), 1);
@@ -132,15 +132,15 @@ final class FairShareTest {
     @Test
     void aLimitThatOnlyBurstsFillDoesNotGrow() {
         ConcurrencyLimit limit = new ConcurrencyLimit(2, 0);
-        long first = limit.cost();
+        long first = limit.allowedCost();
         Job job = new IdleJob();
         job.cost = first / 2;
         for (long now = 20 * MILLI; now < SECOND; now += 20 * MILLI) {
-            limit.heldBack();
+            limit.recordWaitingJob();
             job.sinceNanos = now - MILLI;
-            limit.done(job, /* hasWaiters= */ false, now);
+            limit.recordFinishedJob(job, /* hasWaiters= */ false, now);
         }
-        assertThat(limit.cost()).isEqualTo(first);
+        assertThat(limit.allowedCost()).isEqualTo(first);
     }
 
     private static final class IdleJob extends Job {
@@ -232,7 +232,7 @@ final class FairShareTest {
     @CsvSource({"0.2, 0.4, 0.6", "1, 0.2, 0.35"})
     void keyspacesGetTheSameWhateverTheirUsers(double machineLoad, double least, double most) {
         member.machineLoad = machineLoad;
-        Flow crowded = member.scheduler.open("crowded", () -> 0);
+        Flow crowded = member.scheduler.openKeyspace("crowded", () -> 0);
         Load crowd = member.new Load(LARGE, 0);
         for (int user = 0; user < 100; user++) {
             var _ = crowd.on(crowded.connection("user" + user, 0), 1);
@@ -249,7 +249,10 @@ final class FairShareTest {
         member.nanosPerCost = 20;
         Load hogs = member.new Load(Costs.ofWrite(bytes), 0);
         for (int i = 0; i < keyspaces; i++) {
-            var _ = hogs.on(member.scheduler.open("hog" + i, () -> 0).connection("", 0), callers);
+            var _ =
+                    hogs.on(
+                            member.scheduler.openKeyspace("hog" + i, () -> 0).connection("", 0),
+                            callers);
         }
         Load polite = polite(main);
         measure(2 * SECOND, hogs, polite);
@@ -260,7 +263,7 @@ final class FairShareTest {
     void writesThatStartTogetherAfterAPauseDoNotRaiseTheLimit() {
         member.syncsGroups = true;
         member.nanosPerCost = 20;
-        var _ = hog(member.scheduler.open("hog", () -> 0), "", SMALL, 1, 500);
+        var _ = hog(member.scheduler.openKeyspace("hog", () -> 0), "", SMALL, 1, 500);
         Load polite = polite(main);
         measure(2 * SECOND, polite);
         assertThat(polite.p99()).isLessThan(6 * MILLI);
@@ -272,7 +275,7 @@ final class FairShareTest {
         long start = member.scheduler.nowNanos();
         // The others keep a third of the machine busy.
         var _ =
-                member.scheduler.open(
+                member.scheduler.openKeyspace(
                         "elsewhere", () -> (member.scheduler.nowNanos() - start) / 60);
         Load hog = hog(main, "", LARGE, 1, 64);
         measure(6 * SECOND, hog);
@@ -284,9 +287,9 @@ final class FairShareTest {
         member.nanosPerCost = 20;
         long start = member.scheduler.nowNanos();
         var _ =
-                member.scheduler.open(
+                member.scheduler.openKeyspace(
                         "elsewhere", () -> (member.scheduler.nowNanos() - start) / 10);
-        var _ = hog(member.scheduler.open("hog", () -> 0), "", SMALL, 1, 2000);
+        var _ = hog(member.scheduler.openKeyspace("hog", () -> 0), "", SMALL, 1, 2000);
         Load polite = member.new Load(SMALL, MILLI).on(main.connection("", "polite"), 1);
         measure(4 * SECOND, polite);
         assertThat(polite.latencies).allMatch(nanos -> nanos < 10 * MILLI);
@@ -295,7 +298,7 @@ final class FairShareTest {
     @Test
     void writesThatAreRefusedAfterTheLogPauseToo() {
         member.nanosPerCost = 20;
-        Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
+        Load hog = hog(member.scheduler.openKeyspace("hog", () -> 0), "", LARGE, 1, 64);
         hog.isRefused = true;
         var _ = polite(main);
         measure(2 * SECOND, hog);
@@ -307,7 +310,10 @@ final class FairShareTest {
     void manyKeyspacesWithAFewWaitingWritesDoNotPause() {
         Load all = member.new Load(SMALL, 0);
         for (int i = 0; i < 200; i++) {
-            var _ = all.on(member.scheduler.open("tenant" + i, () -> 0).connection("", 0), 5);
+            var _ =
+                    all.on(
+                            member.scheduler.openKeyspace("tenant" + i, () -> 0).connection("", 0),
+                            5);
         }
         measure(SECOND, all);
         assertThat(all.use(MEASURED)).isGreaterThan(0.9);
@@ -327,7 +333,13 @@ final class FairShareTest {
         member.nanosPerCost = nanosPerCost;
         member.distanceNanos =
                 () -> leastMillis * MILLI + member.random().nextLong(moreMillis * MILLI + 1);
-        Load hog = hog(member.scheduler.open("hog", () -> 0), "", Costs.ofWrite(bytes), 1, 2000);
+        Load hog =
+                hog(
+                        member.scheduler.openKeyspace("hog", () -> 0),
+                        "",
+                        Costs.ofWrite(bytes),
+                        1,
+                        2000);
         Load polite = polite(main);
         measure(8 * SECOND, hog, polite);
         assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
@@ -337,7 +349,7 @@ final class FairShareTest {
     @Test
     void pausesStayIfHalfOfTheProcessorsAreIdle() {
         member.machineLoad = 0.5;
-        Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
+        Load hog = hog(member.scheduler.openKeyspace("hog", () -> 0), "", LARGE, 1, 64);
         var _ = polite(main);
         measure(6 * SECOND, hog);
         assertThat(hog.use(MEASURED)).isBetween(0.3, 0.65);
@@ -346,7 +358,7 @@ final class FairShareTest {
     @Test
     void pausesReturnWhenTheMachineIsBusyAgain() {
         member.machineLoad = 0.2;
-        Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
+        Load hog = hog(member.scheduler.openKeyspace("hog", () -> 0), "", LARGE, 1, 64);
         var _ = polite(main);
         member.run(6 * SECOND);
         member.machineLoad = 1;
@@ -356,7 +368,7 @@ final class FairShareTest {
 
     @Test
     void politeClientOfTheFloodingKeyspaceDoesNotWaitForItsPauses() {
-        Flow flooded = member.scheduler.open("flooded", () -> 0);
+        Flow flooded = member.scheduler.openKeyspace("flooded", () -> 0);
         var _ = hog(flooded, "hog", LARGE, 1, 64);
         var _ = polite(main);
         Load polite = polite(flooded);
@@ -368,7 +380,7 @@ final class FairShareTest {
     void pausesEndWhenTheOtherKeyspaceIsIdle() {
         member.nanosPerCost = 20;
         Load hog = hog(main, "", LARGE, 1, 64);
-        Load polite = polite(member.scheduler.open("other", () -> 0));
+        Load polite = polite(member.scheduler.openKeyspace("other", () -> 0));
         member.run(2 * SECOND);
         polite.hasEnded = true;
         measure(3 * SECOND, hog);
@@ -378,7 +390,7 @@ final class FairShareTest {
     @Test
     void keyspaceWithoutAQuorumTakesNothingFromOthers() {
         member.machineLoad = 0.2;
-        Load stuck = hog(member.scheduler.open("stuck", () -> 0), "", LARGE, 4, 100);
+        Load stuck = hog(member.scheduler.openKeyspace("stuck", () -> 0), "", LARGE, 4, 100);
         stuck.isStuck = true;
         member.run(100 * MILLI);
         Load hog = hog(main, "", LARGE, 1, 64);
@@ -389,7 +401,7 @@ final class FairShareTest {
     /** Writes that were sent to a leader that has died end only with their timeout. */
     @Test
     void lostWritesDoNotKeepTheirKeyspaceWaiting() {
-        Load busy = hog(member.scheduler.open("busy", () -> 0), "", SMALL, 1, 1000);
+        Load busy = hog(member.scheduler.openKeyspace("busy", () -> 0), "", SMALL, 1, 1000);
         var _ = polite(main);
         member.run(SECOND);
         busy.isStuck = true;
@@ -435,7 +447,7 @@ final class FairShareTest {
         long floodNanos = member.scheduler.nowNanos() + SECOND / 10;
         int nanosPerCost = 20;
         Flow keyspace =
-                member.scheduler.open(
+                member.scheduler.openKeyspace(
                         "main",
                         () -> Math.max(0, member.scheduler.nowNanos() - floodNanos) / nanosPerCost);
         Load polite = polite(keyspace);

@@ -78,7 +78,7 @@ final class RateLimiterTest {
         RateLimiter bytes = limiter("prefix=/events/,bytes=1kB", "main");
         assertThat(call(bytes, "a", "/events/1", 1500)).isZero();
         assertThat(call(bytes, "b", "/events/2", 0)).isEqualTo(SECOND / 2);
-        bytes.sent(bytes.bucketKeys("a", _ -> true), 1000);
+        bytes.chargeBytes(bytes.bucketKeys("a", _ -> true), 1000);
         assertThat(call(bytes, "b", "/events/2", 0)).isEqualTo(RateLimiter.REFUSED);
         assertThat(call(bytes, "b", "/pods/1", 0)).isZero();
     }

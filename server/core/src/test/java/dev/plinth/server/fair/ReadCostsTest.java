@@ -21,21 +21,21 @@ final class ReadCostsTest {
     void stallOfSeveralReadsDoesNotMakeAConnectionLookGreedy() {
         read(8, 1000, QUICK);
         read(4, 1000, 20 * MILLI);
-        assertThat(costs.next()).isEqualTo(Costs.ofRead(1000, QUICK));
+        assertThat(costs.estimateNext()).isEqualTo(Costs.ofRead(1000, QUICK));
     }
 
     @Test
     void floodOfSlowReadsIsSoonKnown() {
         read(8, 1000, QUICK);
         read(8, 1000, 20 * MILLI);
-        assertThat(costs.next()).isEqualTo(Costs.ofRead(1000, 20 * MILLI));
+        assertThat(costs.estimateNext()).isEqualTo(Costs.ofRead(1000, 20 * MILLI));
     }
 
     @Test
     void oneLargeResponseCountsAtOnce() {
         read(8, 0, QUICK);
         read(1, 4_000_000, QUICK);
-        assertThat(costs.next()).isEqualTo(Costs.ofRead(1_000_000, 0));
+        assertThat(costs.estimateNext()).isEqualTo(Costs.ofRead(1_000_000, 0));
     }
 
     @Test
@@ -43,7 +43,7 @@ final class ReadCostsTest {
         read(8, 0, QUICK);
         read(1, 0, 2000 * MILLI);
         long quick = Costs.ofRead(0, QUICK);
-        assertThat(costs.next()).isBetween(4 * quick, 6 * quick);
+        assertThat(costs.estimateNext()).isBetween(4 * quick, 6 * quick);
     }
 
     @Test
@@ -52,7 +52,7 @@ final class ReadCostsTest {
         long used = 0;
         for (int i = 0; i < 10_000; i++) {
             long nanos = i % 5 == 0 ? 20 * MILLI : QUICK;
-            paid += costs.next();
+            paid += costs.estimateNext();
             used += Costs.ofRead(0, nanos);
             costs.add(0, nanos, /* isContended= */ true);
         }

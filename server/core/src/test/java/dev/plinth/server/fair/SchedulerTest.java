@@ -19,7 +19,7 @@ final class SchedulerTest {
     private final List<Runnable> alarms = new ArrayList<>();
     private final Scheduler scheduler =
             new Scheduler(() -> now, (_, task) -> alarms.add(task), () -> 1, 2, 7 * SECOND);
-    private final Flow main = scheduler.open("main", () -> 0);
+    private final Flow main = scheduler.openKeyspace("main", () -> 0);
     private final Flow hog = main.connection("hog", 1);
     private final Flow other = main.connection("other", 1);
 
@@ -81,13 +81,13 @@ final class SchedulerTest {
         for (int i = 1; i < 64; i++) {
             var _ = write(hog, first.size);
         }
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 62);
+        assertThat(scheduler.waitingCounts()).containsEntry(List.of("main", "hog"), 62);
         first.endTurn(true);
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
+        assertThat(scheduler.waitingCounts()).containsEntry(List.of("main", "hog"), 61);
         now += 2 * SECOND;
         scheduler.secondPassed();
         // Only the two that count as lost have been replaced.
-        assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 59);
+        assertThat(scheduler.waitingCounts()).containsEntry(List.of("main", "hog"), 59);
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
     }
 
@@ -146,21 +146,21 @@ final class SchedulerTest {
         long[] due = new long[1000];
         for (int i = 0; i < due.length; i++) {
             now += 100_000;
-            due[i] = hog.sample(Costs.CALL);
+            due[i] = hog.sampleWrite(Costs.CALL);
         }
         assertThat(LongStream.of(due).filter(cost -> cost > 0).count()).isLessThan(100);
         assertThat(LongStream.of(due).sum()).isBetween(980 * Costs.CALL, 1000 * Costs.CALL);
         now += SECOND;
-        assertThat(hog.sample(Costs.CALL)).isEqualTo(Costs.CALL);
+        assertThat(hog.sampleWrite(Costs.CALL)).isEqualTo(Costs.CALL);
         flood();
-        assertThat(hog.sample(Costs.CALL)).isEqualTo(Costs.CALL);
+        assertThat(hog.sampleWrite(Costs.CALL)).isEqualTo(Costs.CALL);
     }
 
     @Test
     void eachOfHundredsOfKeyspacesRunsABatchOfSmallWrites() {
         List<Flow> tenants = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
-            tenants.add(scheduler.open("tenant" + i, () -> 0).connection("", 0));
+            tenants.add(scheduler.openKeyspace("tenant" + i, () -> 0).connection("", 0));
             assertThat(write(tenants.getLast(), Costs.CALL).state).isEqualTo(State.RUNS);
         }
         for (int i = 1; i < 8; i++) {
@@ -188,7 +188,7 @@ final class SchedulerTest {
         }
         assertThat(write(hog, 1).state).isEqualTo(State.REFUSED);
         assertThat(write(other, HUGE).state).isEqualTo(State.WAITS);
-        assertThat(scheduler.waiting())
+        assertThat(scheduler.waitingCounts())
                 .containsEntry(List.of("main", "hog"), Scheduler.WAITING_MAX)
                 .containsEntry(List.of("main", "other"), 1);
     }
@@ -215,7 +215,7 @@ final class SchedulerTest {
     void closingAKeyspaceDropsItsJobs() {
         flood();
         Work waiting = write(hog, 1);
-        scheduler.close(main);
+        scheduler.closeKeyspace(main);
         assertThat(waiting.state).isEqualTo(State.CLOSED);
         assertThat(write(other, 1).state).isEqualTo(State.REFUSED);
     }
@@ -230,7 +230,7 @@ final class SchedulerTest {
     @Test
     void keyspaceWhoseClientsUseOtherMembersIsProtectedToo() {
         long[] written = {0};
-        Flow tenant = scheduler.open("tenant", () -> written[0]).connection("", 1);
+        Flow tenant = scheduler.openKeyspace("tenant", () -> written[0]).connection("", 1);
         written[0] += Costs.CALL;
         scheduler.secondPassed();
         write(tenant, 1).endTurn(true);
@@ -250,7 +250,9 @@ final class SchedulerTest {
         scheduler.secondPassed();
         assertThat(other.isCurrentIn(main)).isFalse();
         assertThat(hog.isCurrentIn(main)).isTrue();
-        assertThat(other.renewed()).isSameAs(main.connection("other", 1)).isNotSameAs(other);
+        assertThat(other.recreateIfRemoved())
+                .isSameAs(main.connection("other", 1))
+                .isNotSameAs(other);
     }
 
     /** Calls come, finish, are cancelled and time out, and keyspaces are replaced. */
@@ -258,7 +260,9 @@ final class SchedulerTest {
     @ValueSource(longs = {1, 2, 3, 4})
     void noJobIsLostOrLeftWaitingForNothing(long seed) {
         Random random = new Random(seed);
-        Flow[] keyspaces = {main, scheduler.open("1", () -> 0), scheduler.open("2", () -> 0)};
+        Flow[] keyspaces = {
+            main, scheduler.openKeyspace("1", () -> 0), scheduler.openKeyspace("2", () -> 0)
+        };
         List<Work> open = new ArrayList<>();
         int waits = 0;
         for (int step = 0; step < 3000; step++) {
@@ -266,8 +270,8 @@ final class SchedulerTest {
             int choice = random.nextInt(200);
             int which = random.nextInt(keyspaces.length);
             if (choice == 0) {
-                scheduler.close(keyspaces[which]);
-                keyspaces[which] = scheduler.open(Integer.toString(which), () -> 0);
+                scheduler.closeKeyspace(keyspaces[which]);
+                keyspaces[which] = scheduler.openKeyspace(Integer.toString(which), () -> 0);
             } else if (choice < 3) {
                 scheduler.secondPassed();
             } else if (choice > 180 && !alarms.isEmpty()) {
@@ -285,7 +289,8 @@ final class SchedulerTest {
             assertThat(scheduler.load())
                     .isEqualTo(
                             open.stream()
-                                    .filter(work -> !work.flow.above(Flow.KEYSPACE).isGone())
+                                    .filter(work ->
+                                            !work.flow.ancestorAt(Flow.KEYSPACE).isRemoved())
                                     .mapToLong(work -> work.size)
                                     .sum());
             assertThat(open).allMatch(work -> work.state == State.RUNS || willBeWoken(work, open));
@@ -293,7 +298,7 @@ final class SchedulerTest {
         assertThat(waits).isGreaterThan(100);
         open.forEach(work -> work.endTurn(false));
         assertThat(scheduler.load()).isZero();
-        assertThat(scheduler.waiting()).isEmpty();
+        assertThat(scheduler.waitingCounts()).isEmpty();
     }
 
     private boolean countsAsLost(Work work) {
@@ -303,14 +308,14 @@ final class SchedulerTest {
     }
 
     private boolean willBeWoken(Work waiting, List<Work> all) {
-        Flow keyspace = waiting.flow.above(Flow.KEYSPACE);
-        if (keyspace.state(waiting.resource).isPausing) {
+        Flow keyspace = waiting.flow.ancestorAt(Flow.KEYSPACE);
+        if (keyspace.state(waiting.resource).isPaused) {
             return !alarms.isEmpty();
         }
         return all.stream()
                 .anyMatch(work ->
                         work.state == State.RUNS
                                 && work.resource == waiting.resource
-                                && work.flow.above(Flow.KEYSPACE).equals(keyspace));
+                                && work.flow.ancestorAt(Flow.KEYSPACE).equals(keyspace));
     }
 }

@@ -58,7 +58,7 @@ final class SimulatedMember {
 
     /** One more member that writes to the same log. Returns its only keyspace. */
     Flow otherMember(long[] ownCost) {
-        return newScheduler().open("main", () -> allCost - ownCost[0]);
+        return newScheduler().openKeyspace("main", () -> allCost - ownCost[0]);
     }
 
     private void at(long nanos, Runnable action) {
@@ -136,7 +136,7 @@ final class SimulatedMember {
                 }
                 calledNanos = now;
                 Flow connection = connections.get();
-                long due = connection.sample(Load.this.cost);
+                long due = connection.sampleWrite(Load.this.cost);
                 if (due == 0
                         || requestTurn(connection, Resource.WRITES, due, false)
                                 == Outcome.STARTED) {

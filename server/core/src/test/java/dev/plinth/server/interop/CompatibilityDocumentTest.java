@@ -42,7 +42,7 @@ class CompatibilityDocumentTest {
         }
         for (GoFlag flag : FlagTable.standard().all()) {
             if (flag.group() != GoFlag.Group.HIDDEN
-                    && flag.standing() instanceof GoFlag.Standing.Inert) {
+                    && flag.status() instanceof GoFlag.Status.Inert) {
                 different.add("--" + flag.name());
             }
         }

@@ -72,7 +72,7 @@ class ConfigFileIT {
 
     private static String ours(byte[] file) {
         try {
-            var _ = ConfigRules.conclude(ConfigFile.read(file, FlagTable.standard()));
+            var _ = ConfigRules.buildConfig(ConfigFile.read(file, FlagTable.standard()));
             return "accepted";
         } catch (ConfigException e) {
             return String.valueOf(e.getMessage());

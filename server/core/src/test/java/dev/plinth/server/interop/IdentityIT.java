@@ -144,7 +144,7 @@ class IdentityIT {
                         own == null ? null : own.key(),
                         null,
                         true,
-                        TlsProfile.Offer.USUAL);
+                        TlsProfile.Offer.DEFAULT);
         var context =
                 (JdkSslContext)
                         new ReloadingTlsContext(profile, InstantSource.system(), (_, _) -> {})

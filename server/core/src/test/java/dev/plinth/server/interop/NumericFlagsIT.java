@@ -56,13 +56,13 @@ class NumericFlagsIT {
     private static List<String> values(FlagSyntax type, boolean isFirstOfType) {
         List<String> values = new ArrayList<>(isFirstOfType ? ANY : List.of());
         switch (type) {
-            case FlagSyntax.Whole(BigInteger min, BigInteger max) -> {
+            case FlagSyntax.WholeNumber(BigInteger min, BigInteger max) -> {
                 values.add(min.toString());
                 values.add(min.subtract(BigInteger.ONE).toString());
                 values.add(max.toString());
                 values.add(max.add(BigInteger.ONE).toString());
             }
-            case FlagSyntax.Time _ -> {
+            case FlagSyntax.Duration _ -> {
                 values.add("9223372036854775807ns");
                 values.add("9223372036854775808ns");
             }

@@ -23,11 +23,15 @@ final class MemoryPlanTest {
 
         assertThat(plan.heapBytes() + MemoryPlan.PROCESS_BYTES + 2 * plan.indexBytes(container))
                 .isLessThanOrEqualTo(container);
-        assertThat(plan.sparedBytes() + plan.logBytes() + plan.proposalBytes() + plan.sharedBytes())
+        assertThat(
+                        plan.headroomBytes()
+                                + plan.logBytes()
+                                + plan.proposalBytes()
+                                + plan.sharedBytes())
                 .isLessThanOrEqualTo(plan.heapBytes());
         assertThat(plan.leaseBytes() + MemoryPlan.REQUEST_BYTES_MIN)
                 .isLessThanOrEqualTo(plan.sharedBytes());
-        assertThat(plan.tenantConnectionBytes()).isBetween(16L << 20, plan.sparedBytes() / 2);
+        assertThat(plan.tenantConnectionBytes()).isBetween(16L << 20, plan.headroomBytes() / 2);
         assertThat(plan.tenantCallBytes() + plan.tenantSettingBytes() + plan.tenantTokenBytes())
                 .isLessThan(plan.sharedBytes() / 2);
     }
@@ -37,7 +41,7 @@ final class MemoryPlanTest {
     void connectionsOfKeyspacesCostNoMoreThanTheSparedPart(long heapMiB, int connections) {
         MemoryPlan plan = new MemoryPlan(heapMiB << 20);
         assertThat(plan.tenantConnectionsMax() * MemoryPlan.BYTES_PER_CONNECTION)
-                .isLessThanOrEqualTo(plan.sparedBytes());
+                .isLessThanOrEqualTo(plan.headroomBytes());
         assertThat(plan.tenantConnectionsMax()).isEqualTo(connections);
     }
 

@@ -30,7 +30,7 @@ final class MemoryPoolTest {
             if (pool.tryTake(bytes)) {
                 granted();
             } else {
-                pool.await(this);
+                pool.enqueue(this);
             }
         }
 
@@ -64,7 +64,7 @@ final class MemoryPoolTest {
         Call second = new Call(MIB);
         assertThat(new Call(1000).state).isEqualTo("runs");
         assertThat(second.state).as("it fits, but is not first").isEqualTo("waits");
-        pool.give(12 * MIB);
+        pool.giveBack(12 * MIB);
         assertThat(List.of(first.state, second.state)).containsOnly("runs");
     }
 
@@ -73,7 +73,7 @@ final class MemoryPoolTest {
         pool.take(6 * MIB);
         Call huge = new Call(20 * MIB);
         assertThat(huge.state).isEqualTo("waits");
-        pool.give(6 * MIB);
+        pool.giveBack(6 * MIB);
         assertThat(huge.state).isEqualTo("runs");
         assertThat(new Call(MIB).state).isEqualTo("waits");
         assertThat(new Call(1000).state).isEqualTo("runs");
@@ -97,8 +97,8 @@ final class MemoryPoolTest {
         Call stuck = new Call(6 * MIB);
         Call behind = new Call(MIB);
         pass(MemoryPool.STALLED_SECONDS_MAX - 1);
-        pool.give(3 * MIB);
-        pool.give(moving.bytes());
+        pool.giveBack(3 * MIB);
+        pool.giveBack(moving.bytes());
         pass(MemoryPool.STALLED_SECONDS_MAX - 1);
         assertThat(stuck.state).isEqualTo("waits");
         pass(1);
@@ -140,7 +140,7 @@ final class MemoryPoolTest {
             call.told.await();
             most = Math.max(most, held.addAndGet(call.bytes()));
             held.addAndGet(-call.bytes());
-            pool.give(call.bytes());
+            pool.giveBack(call.bytes());
         }
         return most;
     }

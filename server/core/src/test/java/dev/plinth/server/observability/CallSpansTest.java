@@ -30,9 +30,9 @@ class CallSpansTest {
     private static void call(Tracing calls, String method, String parent, Status end) {
         Headers headers =
                 parent.isEmpty() ? Headers.NONE : Headers.of(List.of("traceparent", parent));
-        calls.of(KVGrpc.getPutMethod().toBuilder().setFullMethodName(method).build())
-                .started(headers)
-                .ended(end);
+        calls.meterFor(KVGrpc.getPutMethod().toBuilder().setFullMethodName(method).build())
+                .onCallStarted(headers)
+                .onCallEnded(end);
     }
 
     @Test

@@ -106,9 +106,12 @@ class ExpositionFormatTest {
 
     @Test
     void onlyTheQueryParameterSelectsOpenMetrics() {
-        assertSame(ExpositionFormat.PROMETHEUS, ExpositionFormat.asked(List.of()));
-        assertSame(ExpositionFormat.PROMETHEUS, ExpositionFormat.asked(List.of("text")));
-        assertSame(ExpositionFormat.OPEN_METRICS, ExpositionFormat.asked(List.of("openmetrics")));
+        assertSame(ExpositionFormat.PROMETHEUS, ExpositionFormat.fromQueryParameter(List.of()));
+        assertSame(
+                ExpositionFormat.PROMETHEUS, ExpositionFormat.fromQueryParameter(List.of("text")));
+        assertSame(
+                ExpositionFormat.OPEN_METRICS,
+                ExpositionFormat.fromQueryParameter(List.of("openmetrics")));
     }
 
     @Test

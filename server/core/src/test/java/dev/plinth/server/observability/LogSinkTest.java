@@ -142,7 +142,7 @@ class LogSinkTest {
                                     new LogSink.Settings(
                                             LogLevel.INFO,
                                             format,
-                                            List.of(new JournalStream(out)))),
+                                            List.of(new SystemdJournalStream(out)))),
                             "");
             log.info("x");
             log.warn("x");

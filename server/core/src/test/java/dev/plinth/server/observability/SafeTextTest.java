@@ -35,12 +35,12 @@ class SafeTextTest {
             for (int i = 0; i < key.length; i++) {
                 key[i] = alphabet[random.nextInt(alphabet.length)];
             }
-            assertThat(SafeText.bytes(SafeText.of(key))).isEqualTo(key);
+            assertThat(SafeText.unescape(SafeText.of(key))).isEqualTo(key);
         }
     }
 
     @Test
     void aBackslashThatBeginsNoEscapeStays() {
-        assertThat(SafeText.bytes("a\\b\\x4\\")).isEqualTo("a\\b\\x4\\".getBytes(UTF_8));
+        assertThat(SafeText.unescape("a\\b\\x4\\")).isEqualTo("a\\b\\x4\\".getBytes(UTF_8));
     }
 }

@@ -79,13 +79,13 @@ final class LoopbackTest {
 
     private final class Counter implements Meter {
         @Override
-        public Meter started(Headers headers) {
+        public Meter onCallStarted(Headers headers) {
             started.incrementAndGet();
             return this;
         }
 
         @Override
-        public void ended(Status status) {
+        public void onCallEnded(Status status) {
             ended.release();
         }
     }
@@ -165,8 +165,8 @@ final class LoopbackTest {
     @Test
     void currentCallsGoOnAfterAcceptNoMore() throws Exception {
         BlockingClientCall<byte[], byte[]> call = stream();
-        listener.acceptNoMore();
-        listener.acceptNoMore();
+        listener.stopAccepting();
+        listener.stopAccepting();
         call.write(new byte[1]);
         call.halfClose();
         assertThat(call.read()).hasSize(1);
@@ -195,7 +195,7 @@ final class LoopbackTest {
         stream();
         channel.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
         loops.close();
-        listener.acceptNoMore();
+        listener.stopAccepting();
         listener.closeAfter(Long.MAX_VALUE);
         assertThat(ended.availablePermits()).isOne();
     }

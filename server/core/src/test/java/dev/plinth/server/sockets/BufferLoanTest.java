@@ -24,7 +24,7 @@ class BufferLoanTest {
         BufferLoan other = new BufferLoan();
         ByteBuf second = begin(other);
         assertThat(second).isSameAs(first);
-        assertThat(second.writableBytes()).isEqualTo(BufferLoan.BYTES);
+        assertThat(second.writableBytes()).isEqualTo(BufferLoan.BUFFER_BYTES);
         second.release();
         other.end();
     }
@@ -43,7 +43,7 @@ class BufferLoanTest {
         assertThat(first.refCnt()).isOne();
         kept.release();
 
-        for (int i = 0; i < BufferLoan.REFUSALS; i++) {
+        for (int i = 0; i < BufferLoan.REFUSALS_AFTER_KEPT_BUFFER; i++) {
             assertThat(loan.begin(ByteBufAllocator.DEFAULT)).isNull();
         }
         begin(loan).release();

@@ -20,7 +20,9 @@ class ChunksTest {
         EmbeddedChannel channel = new EmbeddedChannel(new ChannelInboundHandlerAdapter());
         ChunkWriter chunks = new ChunkWriter(channel.pipeline().firstContext());
         String data = "x".repeat(bytes);
-        chunks.write(chunks.begin(16).writeBytes(data.getBytes(US_ASCII)), channel.voidPromise());
+        chunks.write(
+                chunks.newChunkBuffer(16).writeBytes(data.getBytes(US_ASCII)),
+                channel.voidPromise());
         chunks.flush();
         ByteBuf sent = channel.readOutbound();
         assertThat(sent.toString(US_ASCII))
@@ -37,7 +39,7 @@ class ChunksTest {
         int bytes = 0;
         while (all.isReadable()) {
             ByteBuf piece = all.readSlice(Math.min(pieceBytes, all.readableBytes()));
-            while ((bytes = reader.next(piece)) > 0) {
+            while ((bytes = reader.skipToData(piece)) > 0) {
                 data.append(piece.readCharSequence(bytes, US_ASCII));
             }
         }

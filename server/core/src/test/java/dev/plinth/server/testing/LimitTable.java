@@ -32,7 +32,7 @@ public final class LimitTable {
     public record Limit(
             String name, String unit, String value, String source, String beyond, String test) {
         private static String byDefault(GoFlag flag) throws ConfigException {
-            ServerConfig config = ConfigRules.conclude(new FlagValues(FlagTable.standard()));
+            ServerConfig config = ConfigRules.buildConfig(new FlagValues(FlagTable.standard()));
             return switch (flag.name()) {
                 case "snapshot-catchup-entries" -> String.valueOf(config.raft().catchUpEntries());
                 case "snapshot-send-rate" ->

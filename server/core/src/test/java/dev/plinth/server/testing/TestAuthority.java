@@ -61,7 +61,7 @@ public final class TestAuthority {
 
     /** Writes a revocation list with these certificates. */
     public void revoke(Path list, BigInteger... serials) {
-        write(list, PemKeys.text("X509 CRL", root.sign("SHA256", how -> revoked(how, serials))));
+        write(list, PemKeys.encode("X509 CRL", root.sign("SHA256", how -> revoked(how, serials))));
     }
 
     private ASN1Encodable revoked(AlgorithmIdentifier algorithm, BigInteger... serials) {

@@ -183,7 +183,7 @@ public final class TestCertificate {
 
     /** The certificate as PEM. */
     public String pem(TestCertificate issuer) {
-        return PemKeys.text(
+        return PemKeys.encode(
                 "CERTIFICATE", issuer.sign(hash, algorithm -> content(issuer, algorithm)));
     }
 
@@ -197,7 +197,7 @@ public final class TestCertificate {
 
     /** The private key as PEM, in PKCS #8. */
     public String keyPem() {
-        return PemKeys.text("PRIVATE KEY", keys.getPrivate().getEncoded());
+        return PemKeys.encode("PRIVATE KEY", keys.getPrivate().getEncoded());
     }
 
     private ASN1Encodable content(TestCertificate issuer, AlgorithmIdentifier algorithm) {

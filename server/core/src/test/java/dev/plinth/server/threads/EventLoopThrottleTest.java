@@ -34,7 +34,7 @@ final class EventLoopThrottleTest {
 
     private void arrive(int... steps) {
         for (int step : steps) {
-            if (turns.take(loop, () -> done.add(step))) {
+            if (turns.admitOrQueue(loop, () -> done.add(step))) {
                 done.add(step);
             }
         }
@@ -68,7 +68,7 @@ final class EventLoopThrottleTest {
     void closedConnectionsTakeNoTurns() {
         arrive(1, 2);
         for (int i = 0; i < 10; i++) {
-            assertThat(turns.take(loop, () -> false)).isFalse();
+            assertThat(turns.admitOrQueue(loop, () -> false)).isFalse();
         }
         arrive(3, 4);
         rounds.remove().run();
@@ -82,7 +82,7 @@ final class EventLoopThrottleTest {
                 () -> {
                     throw new IllegalStateException();
                 };
-        assertThat(turns.take(loop, failing)).isFalse();
+        assertThat(turns.admitOrQueue(loop, failing)).isFalse();
         arrive(3);
         assertThatThrownBy(rounds.remove()::run).isInstanceOf(IllegalStateException.class);
         rounds.remove().run();

@@ -32,22 +32,22 @@ class SpanRingTest {
     @Test
     void turnWithoutWorkLeavesNoSpan() {
         track.begin(0);
-        track.endIf(false, 10);
+        track.endOrCancel(false, 10);
         track.end(7, 15);
         track.begin(20);
-        track.endIf(true, 30);
+        track.endOrCancel(true, 30);
         assertThat(track.between(0, 100)).containsExactly(new Span(0, 20, 30));
     }
 
     @Test
     void fullRingTellsWhatItHasLost() {
         for (int i = 1; i <= 6; i++) {
-            assertThat(track.reaches(0)).isEqualTo(i <= 4);
+            assertThat(track.hasAllSpansSince(0)).isEqualTo(i <= 4);
             track.mark(i, i);
         }
         assertThat(track.between(0, 100)).extracting(Span::value).containsExactly(4L, 5L, 6L);
-        assertThat(track.reaches(3)).isFalse();
-        assertThat(track.reaches(5)).isTrue();
+        assertThat(track.hasAllSpansSince(3)).isFalse();
+        assertThat(track.hasAllSpansSince(5)).isTrue();
     }
 
     @Test
@@ -65,8 +65,8 @@ class SpanRingTest {
                 .hasSize(1000)
                 .extracting(Span::value)
                 .isSorted();
-        assertThat(growing.reaches(50 * hour)).isFalse();
-        assertThat(growing.reaches(100 * hour + 1)).isTrue();
+        assertThat(growing.hasAllSpansSince(50 * hour)).isFalse();
+        assertThat(growing.hasAllSpansSince(100 * hour + 1)).isTrue();
     }
 
     @Test

@@ -13,16 +13,16 @@ class AddressMatchTest {
 
     private static boolean fits(String host, String... namesOfRemote) {
         return new AddressMatch(List.of(host), List.of())
-                .fits(
+                .matches(
                         REMOTE,
-                        new ReverseNames() {
+                        new ReverseDns() {
                             @Override
-                            public String first(InetAddress address) {
+                            public String canonicalName(InetAddress address) {
                                 return address.getHostAddress();
                             }
 
                             @Override
-                            public List<String> all(InetAddress address) {
+                            public List<String> allNames(InetAddress address) {
                                 return List.of(namesOfRemote);
                             }
                         });
@@ -53,8 +53,8 @@ class AddressMatchTest {
 
     @Test
     void reverseLookupUsesTheReversedAddress() {
-        assertThat(ReverseNames.question(REMOTE)).isEqualTo("3.2.1.10.in-addr.arpa");
-        assertThat(ReverseNames.question(InetAddress.ofLiteral("2001:db8::1")))
+        assertThat(ReverseDns.ptrQueryName(REMOTE)).isEqualTo("3.2.1.10.in-addr.arpa");
+        assertThat(ReverseDns.ptrQueryName(InetAddress.ofLiteral("2001:db8::1")))
                 .isEqualTo(
                         "1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa");
     }

@@ -153,7 +153,7 @@ class ChainRulesTest {
         "other, leaf, false",
     })
     void hostsMatchAsInGo(String name, String host, boolean matches) throws RefusedCertificate {
-        assertThat(CertificateNames.of(leaf.names(name).signedBy(root)).isOf(host))
+        assertThat(CertificateNames.of(leaf.names(name).signedBy(root)).isValidFor(host))
                 .isEqualTo(matches);
     }
 }

@@ -49,14 +49,14 @@ class EngineChoiceTest {
                         "--key-file=" + own.key(),
                         "--trusted-ca-file=" + authority.certificate());
         TlsSettings settings =
-                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
+                ConfigRules.buildConfig(new FlagParser(FlagTable.standard()).parse(flags).values())
                         .clients()
                         .tls();
         listener =
                 ServerTls.open(
                         settings,
                         "client",
-                        ServerTls.HTTP,
+                        ServerTls.HTTP_PROTOCOLS,
                         Runnable::run,
                         () -> now,
                         QuietLog.create());
@@ -67,7 +67,7 @@ class EngineChoiceTest {
         var offer = new TlsProfile.Offer(List.of(), List.of(), List.of(protocols));
         var profile = TlsProfile.ofClient(as.certificate(), as.key(), null, true, offer);
         EmbeddedChannel server = new EmbeddedChannel();
-        listener.secure(server);
+        listener.addTlsHandlers(server);
         EmbeddedChannel client =
                 new EmbeddedChannel(
                         LoggingReloadListener.open(profile, () -> now, QuietLog.create())
@@ -125,8 +125,8 @@ class EngineChoiceTest {
     @Test
     void silentClientIsClosed() throws Exception {
         EmbeddedChannel server = new EmbeddedChannel();
-        listener.secure(server);
-        server.advanceTimeBy(ServerTls.HANDSHAKE_MILLIS, TimeUnit.MILLISECONDS);
+        listener.addTlsHandlers(server);
+        server.advanceTimeBy(ServerTls.HANDSHAKE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         server.runPendingTasks();
         assertThat(server.isOpen()).isFalse();
     }

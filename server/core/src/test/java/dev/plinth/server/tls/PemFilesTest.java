@@ -90,7 +90,8 @@ class PemFilesTest {
     @Test
     void damagedFilesOnlyCausePemException() throws Exception {
         Random random = new Random(1);
-        SelfSigned made = SelfSigned.make(List.of("::1", "etcd_1"), Instant.EPOCH, 1, random);
+        SelfSignedCertificate made =
+                SelfSignedCertificate.make(List.of("::1", "etcd_1"), Instant.EPOCH, 1, random);
         byte[] intact = (made.key() + made.certificate()).getBytes(UTF_8);
         int refused = 0;
         int rounds = Integer.getInteger("plinth.pem.mutations", 300);
@@ -108,6 +109,6 @@ class PemFilesTest {
     }
 
     private static byte[] file(String label, byte[] content) {
-        return PemKeys.text(label, content).getBytes(UTF_8);
+        return PemKeys.encode(label, content).getBytes(UTF_8);
     }
 }

@@ -11,16 +11,16 @@ import java.util.TreeSet;
  * alarms, peers, clocks and versions. Each check adds its findings to a {@link RuleEvaluation}.
  */
 final class ClusterRules {
-    private static final double CLOCK_SECONDS_MAX = 1;
+    private static final double CLOCK_OFFSET_SECONDS_MAX = 1;
 
     /** The number of measured round trips that is needed to judge a peer. */
-    private static final int PROBES_MIN = 3;
+    private static final int ROUND_TRIP_SAMPLES_MIN = 3;
 
     /**
-     * Changes of the leader are reported from this number on, and only if there was more than one
+     * Changes of the leader are reported only if there were at least this many, and more than one
      * per hour.
      */
-    private static final int ELECTIONS_MIN = 5;
+    private static final int LEADER_CHANGES_MIN = 5;
 
     private final RuleEvaluation evaluation;
     private final MemberFacts facts;
@@ -38,26 +38,27 @@ final class ClusterRules {
         rules.checkAlarms();
         new TreeSet<>(evaluation.facts.peers().keySet()).forEach(rules::checkPeer);
         rules.summarizePeers();
-        rules.checkRoundTrips();
+        rules.checkOneRoundTripShortcut();
         rules.checkVersions();
     }
 
     private void checkLeader() {
-        double elections = metrics.value("etcd_server_leader_changes_seen_total");
-        if (metrics.value("etcd_server_has_leader") == 0) {
+        double leaderChanges = metrics.sum("etcd_server_leader_changes_seen_total");
+        if (metrics.sum("etcd_server_has_leader") == 0) {
             evaluation.addFinding(
                     Severity.ERROR,
                     "leader",
                     "there is no leader",
                     "Start members until more than half of them run, and check that they reach each other.");
-        } else if (elections >= ELECTIONS_MIN && elections > facts.upSeconds() / 3600) {
+        } else if (leaderChanges >= LEADER_CHANGES_MIN
+                && leaderChanges > facts.uptimeSeconds() / 3600) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "leader",
                     "the leader has changed "
-                            + Amounts.count(elections)
+                            + Amounts.count(leaderChanges)
                             + " times in "
-                            + Amounts.seconds(facts.upSeconds()),
+                            + Amounts.seconds(facts.uptimeSeconds()),
                     "Unless members were restarted, look for a slow disk or network, or raise --election-timeout.");
         }
         evaluation.addOkIfNoFinding("leader", "there is one", /* figure= */ 0);
@@ -101,7 +102,7 @@ final class ClusterRules {
                     "Check the network and the load of both machines, or raise --election-timeout to ten round trips.");
         }
         double ahead = clockAheadSeconds(id);
-        if (Math.abs(ahead) > CLOCK_SECONDS_MAX) {
+        if (Math.abs(ahead) > CLOCK_OFFSET_SECONDS_MAX) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "clocks",
@@ -118,7 +119,7 @@ final class ClusterRules {
         return metrics.quantile(
                 "etcd_network_peer_round_trip_time_seconds",
                 0.99,
-                PROBES_MIN,
+                ROUND_TRIP_SAMPLES_MIN,
                 bucket -> bucket.label("To").equals(id));
     }
 
@@ -142,13 +143,15 @@ final class ClusterRules {
                         : "all connected, round trip p99 " + Amounts.seconds(longest),
                 longest);
         if (metrics.has("plinth_peer_clock_offset_seconds")) {
-            double apart =
+            double largestOffsetSeconds =
                     peers.stream()
                             .mapToDouble(id -> Math.abs(clockAheadSeconds(id)))
                             .max()
                             .orElse(0);
             evaluation.addOkIfNoFinding(
-                    "clocks", "at most " + Amounts.seconds(apart) + " apart", apart);
+                    "clocks",
+                    "at most " + Amounts.seconds(largestOffsetSeconds) + " apart",
+                    largestOffsetSeconds);
         }
     }
 
@@ -156,8 +159,8 @@ final class ClusterRules {
      * Checks whether calls at a follower use the <em>shortcut</em>: Plinth's addition to raft with
      * which they take one round trip between members instead of two.
      */
-    private void checkRoundTrips() {
-        if (facts.peers().isEmpty() || metrics.value("etcd_server_has_leader") == 0) {
+    private void checkOneRoundTripShortcut() {
+        if (facts.peers().isEmpty() || metrics.sum("etcd_server_has_leader") == 0) {
             return;
         }
         switch (activeLabel("plinth_raft_one_round_trip", "state")) {

@@ -6,7 +6,7 @@ package dev.plinth.server.diagnostics;
  * @param topic what was looked at, such as {@code disk}
  * @param text what was found, safe to print
  * @param remedy what to do; empty if nothing is wrong
- * @param figure a measured value that orders findings with the same topic and level: the larger,
+ * @param figure a measured value that orders findings with the same topic and severity: the larger,
  *     the worse
  */
 public record Diagnosis(Severity level, String topic, String text, String remedy, double figure) {
@@ -22,11 +22,11 @@ public record Diagnosis(Severity level, String topic, String text, String remedy
         ERROR
     }
 
-    public static Diagnosis of(Severity level, String topic, String text, String remedy) {
-        return new Diagnosis(level, topic, text, remedy, /* figure= */ 0);
+    public static Diagnosis of(Severity severity, String topic, String text, String remedy) {
+        return new Diagnosis(severity, topic, text, remedy, /* figure= */ 0);
     }
 
-    public static Diagnosis fine(String topic, String text, double figure) {
+    public static Diagnosis ok(String topic, String text, double figure) {
         return new Diagnosis(Severity.OK, topic, text, /* remedy= */ "", figure);
     }
 }

@@ -5,7 +5,7 @@ import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.diagnostics.latency.SlowCallRecord;
+import dev.plinth.server.diagnostics.latency.SlowCallAnalyzer;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -36,12 +36,12 @@ public final class InsightProvider implements ExtensionProvider {
         return new MemberExtension() {
             @Override
             public void attach(RunningMember member) {
-                // Only the main store records slow calls, and no keyspace does: the record needs a
-                // timer, and describes the whole process.
-                SlowCallRecord slowCalls =
+                // Only the main store records slow calls. Keyspaces do not, because recording needs
+                // a timer, and its result describes the whole process.
+                SlowCallAnalyzer slowCalls =
                         config.identity().isKeyspace() ? null : recordSlowCalls(member, clock, log);
                 if (config.identity().isKeyspace()) {
-                    showPeers(member);
+                    registerActivePeersMetric(member);
                 }
                 InsightService service = new InsightService(member.services(), slowCalls);
                 member.serve(InsightCalls.DU, service::du);
@@ -52,12 +52,13 @@ public final class InsightProvider implements ExtensionProvider {
     }
 
     /**
-     * Adds the metric of connected peers, which the doctor reads, to the replica of a keyspace. A
-     * replica has no connections of its own that would keep this metric.
+     * Registers the metric of connected peers for a keyspace's replica, because {@code ctl doctor}
+     * reads it. In the main store, the peer connections maintain this metric, but a replica has no
+     * connections of its own.
      */
-    private static void showPeers(RunningMember replica) {
+    private static void registerActivePeersMetric(RunningMember replica) {
         replica.opened()
-                .around()
+                .context()
                 .metrics()
                 .gauges(
                         "etcd_network_active_peers",
@@ -79,22 +80,23 @@ public final class InsightProvider implements ExtensionProvider {
         return active;
     }
 
-    private static SlowCallRecord recordSlowCalls(RunningMember member, Clock clock, Log log) {
+    private static SlowCallAnalyzer recordSlowCalls(RunningMember member, Clock clock, Log log) {
         Timeline timeline = member.opened().consensus().timeline();
         WriteAheadLog wal = member.opened().wal();
         if (wal != null) {
+            // Record when the log's filler thread prepares the next segment.
             SpanRing filling = timeline.filling();
             wal.observeFiller(filling::begin, nanos -> filling.end(/* value= */ 0, nanos));
         }
-        SlowCallRecord record = new SlowCallRecord(timeline, clock, log);
-        member.services().measurements().slowCalls().recordWith(record);
-        long periodNanos = SlowCallRecord.TURN_NANOS;
+        SlowCallAnalyzer analyzer = new SlowCallAnalyzer(timeline, clock, log);
+        member.services().measurements().slowCalls().setRecorder(analyzer);
+        long periodNanos = SlowCallAnalyzer.TURN_INTERVAL_NANOS;
         var _ =
                 member.services()
                         .threads()
                         .timer()
                         .scheduleWithFixedDelay(
-                                record::turn, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
-        return record;
+                                analyzer::runTurn, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
+        return analyzer;
     }
 }

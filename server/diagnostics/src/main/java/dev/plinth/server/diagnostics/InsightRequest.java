@@ -51,7 +51,7 @@ public record InsightRequest(
     }
 
     public byte[] prefixBytes() {
-        return SafeText.bytes(prefix == null ? "" : prefix);
+        return SafeText.unescape(prefix == null ? "" : prefix);
     }
 
     /**
@@ -59,20 +59,20 @@ public record InsightRequest(
      *
      * @throws IllegalArgumentException if a field is out of its range
      */
-    public PrefixLevels levels() {
-        require("the limit", limit, 1, LIMIT_MAX);
-        require("the interval in ms", millis, MILLIS_MIN, MILLIS_MAX);
-        require(
+    public PrefixLevels validateAndGetLevels() {
+        requireInRange("the limit", limit, 1, LIMIT_MAX);
+        requireInRange("the interval in ms", millis, MILLIS_MIN, MILLIS_MAX);
+        requireInRange(
                 "the period in seconds",
                 recentSeconds,
                 SlowCallReport.SECONDS_MIN,
                 SlowCallReport.SECONDS_MAX);
         byte[] bytes = prefixBytes();
-        require("the length of the prefix", bytes.length, 0, PREFIX_BYTES_MAX);
+        requireInRange("the length of the prefix", bytes.length, 0, PREFIX_BYTES_MAX);
         return new PrefixLevels(bytes, depth);
     }
 
-    private static void require(String what, int value, int min, int max) {
+    private static void requireInRange(String what, int value, int min, int max) {
         if (value < min || value > max) {
             throw new IllegalArgumentException(
                     what + " must be between " + min + " and " + max + ", not " + value);

@@ -14,7 +14,7 @@ import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.config.Build;
-import dev.plinth.server.diagnostics.latency.SlowCallRecord;
+import dev.plinth.server.diagnostics.latency.SlowCallAnalyzer;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.SafeText;
@@ -42,11 +42,11 @@ final class InsightService {
     /** How often {@code top} checks whether its caller has cancelled the call. */
     private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
 
-    /** The heap for a row in the tables of {@code du}, without its name. */
-    private static final long GROUP_BYTES = 160;
+    /** The heap bytes of one row in the tables of {@code du}, without the row's name. */
+    private static final long ROW_BYTES = 160;
 
     /** The tables of {@code du} take at most this many times the size of the key index. */
-    private static final long INDEX_COPIES = 12;
+    private static final long TABLES_TO_INDEX_RATIO_MAX = 12;
 
     private interface Work {
         Object run(InsightRequest request, PrefixLevels levels, UnaryCall call)
@@ -55,13 +55,13 @@ final class InsightService {
 
     private final ServiceContext context;
     private final MemberState state;
-    private final @Nullable SlowCallRecord slowCalls;
+    private final @Nullable SlowCallAnalyzer slowCalls;
 
     private final Semaphore duPermits = new Semaphore(CONCURRENT_MAX);
     private final Semaphore topPermits = new Semaphore(CONCURRENT_MAX);
     private final Semaphore doctorPermits = new Semaphore(CONCURRENT_MAX);
 
-    InsightService(ServiceContext context, @Nullable SlowCallRecord slowCalls) {
+    InsightService(ServiceContext context, @Nullable SlowCallAnalyzer slowCalls) {
         this.slowCalls = slowCalls;
         this.context = context;
         this.state = context.state();
@@ -74,20 +74,23 @@ final class InsightService {
                 call,
                 duPermits,
                 context.threads().computations(),
-                (asked, levels, _) -> measure(asked, levels));
+                (decoded, levels, _) -> measureSpace(decoded, levels));
     }
 
     /**
      * Measures the space by prefix. Any number of keyspaces may do this at once, so a keyspace
      * first reserves memory for its tables.
      */
-    private SpaceReport measure(InsightRequest request, PrefixLevels levels)
+    private SpaceReport measureSpace(InsightRequest request, PrefixLevels levels)
             throws InterruptedException, RefusedException {
-        try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
+        try (Reservation tableMemory = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
             // True for a keyspace.
             if (state.policy().chargesBuffers()) {
-                long most = UsageTally.GROUPS_MAX * (GROUP_BYTES + levels.relevantBytes());
-                tables.acquire(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
+                long tableBytesMax = UsageTally.GROUPS_MAX * (ROW_BYTES + levels.relevantBytes());
+                tableMemory.acquire(
+                        Math.min(
+                                tableBytesMax,
+                                TABLES_TO_INDEX_RATIO_MAX * state.store().indexUsedBytes()));
             }
             return SpaceReport.of(
                     state.store().usage(levels, request.limit()), /* hasHistory= */ true);
@@ -96,7 +99,12 @@ final class InsightService {
 
     /** Observes the calls for an interval, and responds with a {@link TrafficReport}. */
     void top(StringValue request, UnaryCall call) {
-        serve(request, call, topPermits, context.threads().background(), this::recordCharged);
+        serve(
+                request,
+                call,
+                topPermits,
+                context.threads().background(),
+                this::recordTrafficWithinQuota);
     }
 
     /** Applies the doctor's rules, and responds with {@link MemberFindings}. */
@@ -106,12 +114,12 @@ final class InsightService {
                 call,
                 doctorPermits,
                 context.threads().background(),
-                (asked, _, _) ->
-                        RuleEvaluation.of(
+                (decoded, _, _) ->
+                        RuleEvaluation.evaluate(
                                 facts(),
                                 slowCalls == null
                                         ? null
-                                        : slowCalls.report(asked.recentSeconds())));
+                                        : slowCalls.report(decoded.recentSeconds())));
     }
 
     private void serve(
@@ -121,7 +129,7 @@ final class InsightService {
         PrefixLevels levels;
         try {
             request = InsightCalls.decode(message, InsightRequest.class);
-            levels = request.levels();
+            levels = request.validateAndGetLevels();
         } catch (JsonParseException | IllegalArgumentException e) {
             call.fail(Status.INVALID_ARGUMENT.withDescription(firstLine(e)));
             return;
@@ -155,8 +163,8 @@ final class InsightService {
                 }
                 document = work.run(request, levels, call);
             } finally {
-                // The permit is released before the response, which the caller may follow with its
-                // next request at once.
+                // Release the permit before responding, because the caller may send its next
+                // request at once.
                 permits.release();
             }
             InsightCalls.respond(call, document);
@@ -177,19 +185,20 @@ final class InsightService {
      * Records the traffic, and charges the recorder's tables to the store's quota, because the
      * tables of all keyspaces together must fit into the heap.
      */
-    private TrafficReport recordCharged(InsightRequest request, PrefixLevels levels, UnaryCall call)
+    private TrafficReport recordTrafficWithinQuota(
+            InsightRequest request, PrefixLevels levels, UnaryCall call)
             throws InterruptedException, RefusedException {
-        CallQuota quota = state.policy().calls();
+        CallQuota quota = state.policy().callQuota();
         long bytes = TrafficRecorder.heapBytesMax(levels);
         quota.charge(bytes, /* isExempt= */ false);
         try {
-            return record(request, levels, call);
+            return recordTraffic(request, levels, call);
         } finally {
             quota.release(bytes);
         }
     }
 
-    private TrafficReport record(InsightRequest request, PrefixLevels levels, UnaryCall call)
+    private TrafficReport recordTraffic(InsightRequest request, PrefixLevels levels, UnaryCall call)
             throws InterruptedException {
         CallObservers observers = context.measurements().observers();
         Clock clock = context.measurements().clock();
@@ -202,12 +211,12 @@ final class InsightService {
                         InsightCalls.TOP.getFullMethodName(),
                         clock,
                         () -> ThreadLocalRandom.current().nextInt());
-        long left = TimeUnit.MILLISECONDS.toNanos(request.millis());
-        long end = clock.monotonicNanos() + left;
+        long nanosLeft = TimeUnit.MILLISECONDS.toNanos(request.millis());
+        long end = clock.monotonicNanos() + nanosLeft;
         observers.add(recorder);
         try {
-            for (; left > 0 && !call.isCancelled(); left = end - clock.monotonicNanos()) {
-                TimeUnit.NANOSECONDS.sleep(Math.min(left, CANCELLATION_CHECK_NANOS));
+            for (; nanosLeft > 0 && !call.isCancelled(); nanosLeft = end - clock.monotonicNanos()) {
+                TimeUnit.NANOSECONDS.sleep(Math.min(nanosLeft, CANCELLATION_CHECK_NANOS));
             }
         } finally {
             observers.remove(recorder);

@@ -7,7 +7,7 @@ import java.util.Set;
 /**
  * What the rules of {@code plinth ctl doctor} know about a member.
  *
- * @param member its ID, in hexadecimal
+ * @param memberId its ID, in hexadecimal
  * @param peers the names of the other members, by their IDs; the name is empty for a member that
  *     has never started
  * @param alarms the types of the active alarms, such as {@code NOSPACE}
@@ -15,7 +15,7 @@ import java.util.Set;
  * @param nowSeconds the Unix time
  */
 public record MemberFacts(
-        String member,
+        String memberId,
         String version,
         MetricsPage metrics,
         Map<String, String> peers,
@@ -28,7 +28,7 @@ public record MemberFacts(
         return SafeText.of(name.isEmpty() ? id : name);
     }
 
-    double upSeconds() {
-        return Math.max(0, nowSeconds - metrics.value("process_start_time_seconds"));
+    double uptimeSeconds() {
+        return Math.max(0, nowSeconds - metrics.sum("process_start_time_seconds"));
     }
 }

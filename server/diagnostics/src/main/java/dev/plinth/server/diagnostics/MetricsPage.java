@@ -64,7 +64,7 @@ public final class MetricsPage {
     }
 
     /** The sum of a metric's series; 0 if there is none. */
-    double value(String name) {
+    double sum(String name) {
         return all(name).stream().mapToDouble(Reading::value).sum();
     }
 
@@ -81,15 +81,15 @@ public final class MetricsPage {
             return 0;
         }
         // Buckets are cumulative. The last one, +Inf, has the number of all observations.
-        double wanted = share * buckets.getLast().value();
+        double rank = share * buckets.getLast().value();
         double lowerBound = 0;
         double countBelow = 0;
         for (Reading bucket : buckets.subList(0, buckets.size() - 1)) {
             double bound = Double.parseDouble(bucket.label("le"));
-            if (bucket.value() >= wanted) {
+            if (bucket.value() >= rank) {
                 return lowerBound
                         + (bound - lowerBound)
-                                * (wanted - countBelow)
+                                * (rank - countBelow)
                                 / (bucket.value() - countBelow);
             }
             lowerBound = bound;

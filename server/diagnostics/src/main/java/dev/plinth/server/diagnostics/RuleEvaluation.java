@@ -17,8 +17,10 @@ import org.jspecify.annotations.Nullable;
  * without a fault gets a finding that says so.
  */
 public final class RuleEvaluation {
-    /** The topic that says whether etcd could replace the members. Only {@code ctl} adds it. */
-    public static final String WAY_BACK = "way back";
+    /**
+     * The topic that says whether the cluster could switch back to etcd. Only {@code ctl} adds it.
+     */
+    public static final String WAY_BACK_TOPIC = "way back";
 
     /** The topics, in the order in which they are shown. */
     public static final List<String> TOPICS =
@@ -37,13 +39,13 @@ public final class RuleEvaluation {
                     "versions",
                     "backup",
                     "load",
-                    WAY_BACK);
+                    WAY_BACK_TOPIC);
 
     /**
      * The topic of the keyspaces. If a member reports it, {@code ctl doctor} asks for further
      * details about the keyspaces.
      */
-    public static final String KEYSPACES = "keyspaces";
+    public static final String KEYSPACES_TOPIC = "keyspaces";
 
     /** The finding of a member without {@code --backup-url}. */
     public static final String NO_BACKUP = "no continuous backup";
@@ -61,11 +63,11 @@ public final class RuleEvaluation {
     }
 
     /** Examines a server that keeps no record of slow calls. */
-    public static MemberFindings of(MemberFacts facts) {
-        return of(facts, /* slowCalls= */ null);
+    public static MemberFindings evaluate(MemberFacts facts) {
+        return evaluate(facts, /* slowCalls= */ null);
     }
 
-    static MemberFindings of(MemberFacts facts, @Nullable SlowCallReport slowCalls) {
+    static MemberFindings evaluate(MemberFacts facts, @Nullable SlowCallReport slowCalls) {
         RuleEvaluation evaluation = new RuleEvaluation(facts);
         if (slowCalls != null) {
             SlowCallRules.apply(evaluation, slowCalls);
@@ -78,10 +80,10 @@ public final class RuleEvaluation {
         evaluation.checkKeyspaces();
         evaluation.findings.sort(worstFirst());
         return new MemberFindings(
-                facts.member(),
+                facts.memberId(),
                 facts.version(),
                 evaluation.findings,
-                facts.metrics().value("plinth_server_is_replica") > 0,
+                facts.metrics().sum("plinth_server_is_replica") > 0,
                 slowCalls);
     }
 
@@ -103,7 +105,7 @@ public final class RuleEvaluation {
      */
     void addOkIfNoFinding(String topic, String text, double figure) {
         if (findings.stream().noneMatch(finding -> finding.topic().equals(topic))) {
-            findings.add(Diagnosis.fine(topic, text, figure));
+            findings.add(Diagnosis.ok(topic, text, figure));
         }
     }
 
@@ -134,31 +136,35 @@ public final class RuleEvaluation {
         Map<String, Double> counts = new HashMap<>();
         metrics.all("plinth_keyspace_replicas")
                 .forEach(series -> counts.put(series.label("condition"), series.value()));
-        double all = counts.getOrDefault("serving", 0.0) + counts.getOrDefault("down", 0.0);
+        double keyspaceCount =
+                counts.getOrDefault("serving", 0.0) + counts.getOrDefault("down", 0.0);
         double refusing = counts.getOrDefault("refusing", 0.0);
         if (refusing > 0) {
             addFinding(
                     Severity.ERROR,
-                    KEYSPACES,
-                    Amounts.count(refusing) + " of " + Amounts.count(all) + " refuse calls",
+                    KEYSPACES_TOPIC,
+                    Amounts.count(refusing)
+                            + " of "
+                            + Amounts.count(keyspaceCount)
+                            + " refuse calls",
                     "See plinth ctl keyspace status.");
-        } else if (all > 0) {
+        } else if (keyspaceCount > 0) {
             addOkIfNoFinding(
-                    KEYSPACES,
-                    Amounts.count(all)
+                    KEYSPACES_TOPIC,
+                    Amounts.count(keyspaceCount)
                             + " serve calls; all other findings are about the main store",
                     /* figure= */ 0);
         }
     }
 
     private void checkCertificates() {
-        List<Reading> all = metrics.all("plinth_certificate_expiry_days");
-        for (Reading certificate : all) {
+        List<Reading> certificates = metrics.all("plinth_certificate_expiry_days");
+        for (Reading certificate : certificates) {
             double days = certificate.value();
             if (days < 14) {
                 // A bundle of CAs may keep an old one, which does no harm.
                 boolean hasSuccessor =
-                        all.stream()
+                        certificates.stream()
                                 .anyMatch(other ->
                                         other.value() >= 14
                                                 && other.label("file")
@@ -178,7 +184,7 @@ public final class RuleEvaluation {
                         "Replace the file; the member reads it again by itself. With kubeadm: kubeadm certs renew all.");
             }
         }
-        all.stream()
+        certificates.stream()
                 .mapToDouble(Reading::value)
                 .min()
                 .ifPresent(days ->
@@ -189,28 +195,29 @@ public final class RuleEvaluation {
     }
 
     private void checkLoad() {
-        double behind =
-                metrics.value("etcd_server_proposals_committed_total")
-                        - metrics.value("etcd_server_proposals_applied_total");
-        if (behind > 1000) {
+        double unappliedEntries =
+                metrics.sum("etcd_server_proposals_committed_total")
+                        - metrics.sum("etcd_server_proposals_applied_total");
+        if (unappliedEntries > 1000) {
             addFinding(
                     Severity.WARNING,
                     "load",
-                    Amounts.count(behind) + " committed writes wait to be applied",
+                    Amounts.count(unappliedEntries) + " committed writes wait to be applied",
                     "Find who makes the load with plinth ctl top, or give the member more processor time.");
         }
-        double storedMax = metrics.value("plinth_memory_stored_limit_bytes");
-        double stored = storedMax > 0 ? metrics.value("plinth_memory_stored_bytes") / storedMax : 0;
-        if (stored >= 0.8) {
+        double storedMax = metrics.sum("plinth_memory_stored_limit_bytes");
+        double storedShare =
+                storedMax > 0 ? metrics.sum("plinth_memory_stored_bytes") / storedMax : 0;
+        if (storedShare >= 0.8) {
             addFinding(
-                    stored >= 0.95 ? Severity.ERROR : Severity.WARNING,
+                    storedShare >= 0.95 ? Severity.ERROR : Severity.WARNING,
                     "load",
                     "keys and leases take "
-                            + Amounts.percent(stored)
+                            + Amounts.percent(storedShare)
                             + " of the memory that they may",
                     "Give the member more memory, or compact and delete keys; plinth ctl du shows where they are.");
         }
-        double refusals = metrics.value("plinth_memory_refusals");
+        double refusals = metrics.sum("plinth_memory_refusals");
         if (refusals > 0) {
             addFinding(
                     Severity.NOTE,
@@ -219,8 +226,8 @@ public final class RuleEvaluation {
                             + " requests were refused for lack of memory since the start",
                     "Find the large requests with plinth ctl top --sort bytes, or raise the heap.");
         }
-        double filesMax = metrics.value("process_max_fds");
-        if (filesMax > 0 && metrics.value("process_open_fds") > 0.8 * filesMax) {
+        double filesMax = metrics.sum("process_max_fds");
+        if (filesMax > 0 && metrics.sum("process_open_fds") > 0.8 * filesMax) {
             addFinding(
                     Severity.WARNING,
                     "load",

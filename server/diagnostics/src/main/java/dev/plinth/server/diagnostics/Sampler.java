@@ -34,7 +34,7 @@ final class Sampler {
     // Guarded by the lock of the TrafficRecorder that owns this sampler.
     private int picks;
     private long stepStartNanos;
-    private boolean hasSampled;
+    private boolean isEstimate;
 
     /**
      * @param random returns random numbers; must be thread-safe
@@ -48,15 +48,15 @@ final class Sampler {
      * Decides whether to pick a call of this size. Returns its weight, which is the number of calls
      * that it stands for, or 0 to skip it. Any thread may call this without a lock.
      */
-    int weigh(long bytes) {
+    int drawWeight(long bytes) {
         int bits = Long.SIZE - Long.numberOfLeadingZeros(bytes);
         int weight = 1 << Math.min(shift, Math.max(0, BYTES_SHIFT - bits));
         return weight == 1 || (random.getAsInt() & (weight - 1)) == 0 ? weight : 0;
     }
 
     /** Adjusts the sampling rate. Call this for each call that was picked and counted. */
-    void picked(int weight, long nowNanos) {
-        hasSampled |= weight > 1;
+    void recordPick(int weight, long nowNanos) {
+        isEstimate |= weight > 1;
         if (++picks < PICKS_PER_STEP) {
             return;
         }
@@ -68,7 +68,7 @@ final class Sampler {
     }
 
     /** Whether any pick has stood for more than one call, so that the counts are estimates. */
-    boolean hasSampled() {
-        return hasSampled;
+    boolean isEstimate() {
+        return isEstimate;
     }
 }

@@ -7,7 +7,7 @@ import java.util.stream.Collectors;
 
 /**
  * The check of {@code plinth ctl doctor} that names the causes of slow calls. Its finding is only a
- * note, since a call may be large by intent.
+ * note, since a call may be slow just because its client has asked for a lot of data.
  */
 final class SlowCallRules {
     private static final String TOPIC = "slow calls";

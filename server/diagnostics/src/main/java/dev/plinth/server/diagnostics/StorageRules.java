@@ -16,12 +16,12 @@ final class StorageRules {
     /** The number of syncs that is needed to judge their p99. */
     private static final int SYNCS_MIN = 200;
 
-    private static final int KEYSPACE_NAMES_MAX = 8;
+    private static final int LISTED_KEYSPACES_MAX = 8;
 
     /** Room for two segments of the log. */
     private static final double FREE_BYTES_MIN = 128 * MIB;
 
-    private static final double REVISIONS_MAX = 100_000;
+    private static final double HISTORY_REVISIONS_MAX = 100_000;
     private static final double DAY_SECONDS = 86_400;
     private static final double BACKUP_LAG_SECONDS_MAX = 60;
 
@@ -30,16 +30,16 @@ final class StorageRules {
 
     private final RuleEvaluation evaluation;
     private final MetricsPage metrics;
-    private final double size;
-    private final double inUse;
-    private final double quota;
+    private final double databaseBytes;
+    private final double inUseBytes;
+    private final double quotaBytes;
 
     private StorageRules(RuleEvaluation evaluation) {
         this.evaluation = evaluation;
         this.metrics = evaluation.metrics;
-        this.size = metrics.value("etcd_mvcc_db_total_size_in_bytes");
-        this.inUse = metrics.value("etcd_mvcc_db_total_size_in_use_in_bytes");
-        this.quota = metrics.value("etcd_server_quota_backend_bytes");
+        this.databaseBytes = metrics.sum("etcd_mvcc_db_total_size_in_bytes");
+        this.inUseBytes = metrics.sum("etcd_mvcc_db_total_size_in_use_in_bytes");
+        this.quotaBytes = metrics.sum("etcd_server_quota_backend_bytes");
     }
 
     static void apply(RuleEvaluation evaluation) {
@@ -52,16 +52,16 @@ final class StorageRules {
     }
 
     private void checkFiles() {
-        if (metrics.value("plinth_damaged_pages") > 0
-                || metrics.value("plinth_damage_stops_writes") > 0) {
+        if (metrics.sum("plinth_damaged_pages") > 0
+                || metrics.sum("plinth_damage_stops_writes") > 0) {
             evaluation.addFinding(
                     Severity.ERROR,
                     "disk",
-                    metrics.value("plinth_damage_stops_writes") > 0
+                    metrics.sum("plinth_damage_stops_writes") > 0
                             ? "a damaged page of the database stops all writes"
                             : "a page of the database is damaged",
                     "Replace this member, or restore a snapshot if it is the only one. Its log names the page.");
-        } else if (metrics.value("plinth_scrub_damage_total") > 0) {
+        } else if (metrics.sum("plinth_scrub_damage_total") > 0) {
             evaluation.addFinding(
                     Severity.ERROR,
                     "disk",
@@ -78,7 +78,7 @@ final class StorageRules {
                         "Run plinth disk check on the member's directory, which explains it.");
             }
         }
-        if (metrics.value("plinth_audit_failing") > 0) {
+        if (metrics.sum("plinth_audit_failing") > 0) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "disk",
@@ -88,12 +88,12 @@ final class StorageRules {
     }
 
     private void checkDisk() {
-        double running = metrics.value("plinth_wal_sync_running_seconds");
-        if (running > 1) {
+        double runningSyncSeconds = metrics.sum("plinth_wal_sync_running_seconds");
+        if (runningSyncSeconds > 1) {
             evaluation.addFinding(
                     Severity.ERROR,
                     "disk",
-                    "a sync of the log has been running for " + Amounts.seconds(running),
+                    "a sync of the log has been running for " + Amounts.seconds(runningSyncSeconds),
                     "The disk hangs: look at the kernel's log and at the storage behind it.");
         }
         double free =
@@ -101,13 +101,13 @@ final class StorageRules {
                         .mapToDouble(Reading::value)
                         .min()
                         .orElse(Double.NaN);
-        if (free < FREE_BYTES_MIN || metrics.value("plinth_wal_out_of_space") > 0) {
+        if (free < FREE_BYTES_MIN || metrics.sum("plinth_wal_out_of_space") > 0) {
             evaluation.addFinding(
                     Severity.ERROR,
                     "disk",
                     "the disk is full",
                     "Free some space, or enlarge the volume.");
-        } else if (free < inUse + FREE_BYTES_MIN) {
+        } else if (free < inUseBytes + FREE_BYTES_MIN) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "disk",
@@ -135,55 +135,59 @@ final class StorageRules {
     }
 
     private void checkQuota() {
-        double share = quota > 0 ? size / quota : 0;
+        double share = quotaBytes > 0 ? databaseBytes / quotaBytes : 0;
         String text =
-                quota > 0
+                quotaBytes > 0
                         ? "the database has %s, %s of its quota"
-                                .formatted(Amounts.bytes(size), Amounts.percent(share))
-                        : "the database has " + Amounts.bytes(size) + " and no quota";
+                                .formatted(Amounts.bytes(databaseBytes), Amounts.percent(share))
+                        : "the database has " + Amounts.bytes(databaseBytes) + " and no quota";
         if (share >= 0.8) {
             evaluation.addFinding(
                     share >= 0.95 ? Severity.ERROR : Severity.WARNING,
                     "quota",
                     text,
-                    inUse < 0.7 * size
+                    inUseBytes < 0.7 * databaseBytes
                             ? "Only "
-                                    + Amounts.bytes(inUse)
+                                    + Amounts.bytes(inUseBytes)
                                     + " are in use: run plinth ctl defrag --cluster."
                             : "See who takes the space with plinth ctl du. Delete or compact, then defragment; or raise --quota-backend-bytes (for a keyspace: ctl keyspace update --quota).");
-        } else if (size > 100 * MIB && inUse < size / 2) {
+        } else if (databaseBytes > 100 * MIB && inUseBytes < databaseBytes / 2) {
             evaluation.addFinding(
                     Severity.NOTE,
                     "quota",
-                    text + ", but only " + Amounts.bytes(inUse) + " are in use",
+                    text + ", but only " + Amounts.bytes(inUseBytes) + " are in use",
                     "plinth ctl defrag --cluster returns the rest.");
         }
         evaluation.addOkIfNoFinding("quota", text, share);
     }
 
     private void checkCompaction() {
-        double compacted = Math.max(0, metrics.value("etcd_debugging_mvcc_compact_revision"));
-        double revisions = metrics.value("etcd_debugging_mvcc_current_revision") - compacted;
-        double last = metrics.value("etcd_debugging_mvcc_db_compaction_last");
-        double since =
-                last > 0 ? evaluation.facts.nowSeconds() - last : evaluation.facts.upSeconds();
+        double compacted = Math.max(0, metrics.sum("etcd_debugging_mvcc_compact_revision"));
+        double revisions = metrics.sum("etcd_debugging_mvcc_current_revision") - compacted;
+        double lastCompactionUnixSeconds = metrics.sum("etcd_debugging_mvcc_db_compaction_last");
+        double secondsSinceCompaction =
+                lastCompactionUnixSeconds > 0
+                        ? evaluation.facts.nowSeconds() - lastCompactionUnixSeconds
+                        : evaluation.facts.uptimeSeconds();
         // The second case is for large values, which fill the quota with few revisions.
         boolean hasMuchHistory =
-                revisions > REVISIONS_MAX
-                        || (quota > 0
-                                && inUse > quota / 2
-                                && revisions > 2 * metrics.value("etcd_debugging_mvcc_keys_total"));
+                revisions > HISTORY_REVISIONS_MAX
+                        || (quotaBytes > 0
+                                && inUseBytes > quotaBytes / 2
+                                && revisions > 2 * metrics.sum("etcd_debugging_mvcc_keys_total"));
         String history =
                 Amounts.count(revisions)
                         + (revisions == 1 ? " revision" : " revisions")
                         + " of history";
-        if (hasMuchHistory && (compacted == 0 || since > DAY_SECONDS)) {
+        if (hasMuchHistory && (compacted == 0 || secondsSinceCompaction > DAY_SECONDS)) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "compaction",
                     history
                             + ", and no compaction "
-                            + (compacted == 0 ? "ever" : "for " + Amounts.seconds(since)),
+                            + (compacted == 0
+                                    ? "ever"
+                                    : "for " + Amounts.seconds(secondsSinceCompaction)),
                     "Set --auto-compaction-retention=1h. Under Kubernetes, check the API server's --etcd-compaction-interval instead.");
         }
         evaluation.addOkIfNoFinding("compaction", history, revisions);
@@ -198,10 +202,9 @@ final class StorageRules {
                     "Set Plinth's --backup-url, unless you save snapshots in another way.");
             return;
         }
-        // Whether this member is the one that makes the backup.
-        boolean isInCharge = metrics.value("plinth_backup_in_charge") > 0;
-        double lag = metrics.value("plinth_backup_lag_seconds");
-        double lastCopySeconds = metrics.value("plinth_backup_last_copy_timestamp_seconds");
+        boolean makesBackup = metrics.sum("plinth_backup_in_charge") > 0;
+        double lag = metrics.sum("plinth_backup_lag_seconds");
+        double lastCopyUnixSeconds = metrics.sum("plinth_backup_last_copy_timestamp_seconds");
         String remedy =
                 "Check that the target of --backup-url is reachable and has room. The member's log has the error.";
         if (lag > BACKUP_LAG_SECONDS_MAX) {
@@ -210,16 +213,16 @@ final class StorageRules {
                     "backup",
                     "the changes of the last " + Amounts.seconds(lag) + " are not backed up",
                     remedy);
-        } else if (isInCharge
+        } else if (makesBackup
                 && metrics.has("plinth_backup_revision")
-                && metrics.value("plinth_backup_revision") == 0) {
+                && metrics.sum("plinth_backup_revision") == 0) {
             // A new leader needs a moment for its first check.
             evaluation.addFinding(
                     lag > BACKUP_CHECK_SECONDS ? Severity.WARNING : Severity.NOTE,
                     "backup",
                     "the leader has found nothing that it can restore yet",
                     remedy);
-        } else if (!isInCharge && metrics.value("etcd_server_is_leader") > 0) {
+        } else if (!makesBackup && metrics.sum("etcd_server_is_leader") > 0) {
             evaluation.addFinding(
                     Severity.WARNING, "backup", "the leader is not making the backup", remedy);
         }
@@ -236,12 +239,12 @@ final class StorageRules {
                             + String.join(
                                     ", ",
                                     keyspaces.subList(
-                                            0, Math.min(keyspaces.size(), KEYSPACE_NAMES_MAX)))
-                            + (keyspaces.size() > KEYSPACE_NAMES_MAX ? " and more" : ""),
+                                            0, Math.min(keyspaces.size(), LISTED_KEYSPACES_MAX)))
+                            + (keyspaces.size() > LISTED_KEYSPACES_MAX ? " and more" : ""),
                     "plinth ctl backup status has the errors. Check that the target of --backup-url is reachable and has room.");
         }
-        if (metrics.value("plinth_backup_losses_total")
-                        + metrics.value("plinth_keyspace_backup_losses_total")
+        if (metrics.sum("plinth_backup_losses_total")
+                        + metrics.sum("plinth_keyspace_backup_losses_total")
                 > 0) {
             evaluation.addFinding(
                     Severity.NOTE,
@@ -250,19 +253,21 @@ final class StorageRules {
                     "Check the target and the keys, and run plinth util backup verify.");
         }
         String copy =
-                lastCopySeconds > 0
+                lastCopyUnixSeconds > 0
                         ? ", last full copy "
                                 + Amounts.seconds(
                                         Math.max(
-                                                0, evaluation.facts.nowSeconds() - lastCopySeconds))
+                                                0,
+                                                evaluation.facts.nowSeconds()
+                                                        - lastCopyUnixSeconds))
                                 + " ago"
                         : "";
         evaluation.addOkIfNoFinding(
                 "backup",
-                isInCharge
+                makesBackup
                         ? Amounts.seconds(lag) + " behind" + copy
                         : RuleEvaluation.BACKUP_BY_LEADER,
                 // -1 makes the leader's finding rank before those of its followers.
-                isInCharge ? lag : -1);
+                makesBackup ? lag : -1);
     }
 }

@@ -27,11 +27,13 @@ import org.jspecify.annotations.Nullable;
  * Counts the calls of one interval by user, address and prefix, for {@code plinth ctl top}. Any
  * thread may use it.
  *
- * <p>A call costs a random number. Only those that the {@link Sampler} picks cost a lock and three
- * lookups. The tables have a fixed size.
+ * <p>For most calls, this only draws a random number. A call that the {@link Sampler} picks also
+ * costs a lock and three lookups, and gets a <em>weight</em>: the number of calls that it stands
+ * for. The tables have a fixed size.
  *
- * <p>A call counts for the first of its keys that begins with the requested prefix: for a range,
- * that key is its start. If a prefix was requested, calls without such a key are left out.
+ * <p>A call is counted under the first of its keys that begins with the requested prefix. The key
+ * of a range is the range's start. If a prefix was requested, calls without such a key are left
+ * out.
  */
 public final class TrafficRecorder implements CallObserver {
     private static final byte[] NO_KEY = {};
@@ -78,8 +80,8 @@ public final class TrafficRecorder implements CallObserver {
     }
 
     @Override
-    public void ended(EndedCall call) {
-        int weight = sampler.weigh(call.requestBytes() + call.result().bytes());
+    public void onCallEnded(EndedCall call) {
+        int weight = sampler.drawWeight(call.requestBytes() + call.result().bytes());
         if (weight > 0 && !call.method().equals(ignoredMethod)) {
             count(call, weight);
         }
@@ -101,18 +103,18 @@ public final class TrafficRecorder implements CallObserver {
                         weight * call.waitedNanos());
         Origin origin = call.origin();
         synchronized (this) {
-            sampler.picked(weight, now);
+            sampler.recordPick(weight, now);
             add(origin, user, key, load);
         }
     }
 
     @Override
-    public void sent(ActiveWatcher watcher, long bytes) {
-        int weight = sampler.weigh(bytes);
+    public void onEventsSent(ActiveWatcher watcher, long bytes) {
+        int weight = sampler.drawWeight(bytes);
         if (weight > 0) {
             long now = clock.monotonicNanos();
             synchronized (this) {
-                sampler.picked(weight, now);
+                sampler.recordPick(weight, now);
                 add(
                         watcher.origin(),
                         watcher.user(),
@@ -133,7 +135,7 @@ public final class TrafficRecorder implements CallObserver {
         if (!levels.covers(key)) {
             return;
         }
-        String name = user.isEmpty() ? origin.certificate() : user;
+        String name = user.isEmpty() ? origin.commonName() : user;
         total = total.plus(load);
         users.add(name.substring(0, Math.min(name.length(), NAME_CHARS_MAX)), load);
         addresses.add(origin.host(), load);
@@ -147,10 +149,10 @@ public final class TrafficRecorder implements CallObserver {
      */
     private byte[] keyOf(@Nullable MessageLite request) {
         return switch (request) {
-            case PutRequest put -> startIfCovered(put.getKey());
-            case RangeRequest range -> startIfCovered(range.getKey());
-            case DeleteRangeRequest delete -> startIfCovered(delete.getKey());
-            case WatchCreateRequest watch -> startIfCovered(watch.getKey());
+            case PutRequest put -> truncatedIfUnderPrefix(put.getKey());
+            case RangeRequest range -> truncatedIfUnderPrefix(range.getKey());
+            case DeleteRangeRequest delete -> truncatedIfUnderPrefix(delete.getKey());
+            case WatchCreateRequest watch -> truncatedIfUnderPrefix(watch.getKey());
             case TxnRequest txn -> keyOfTransaction(txn);
             case null, default -> NO_KEY;
         };
@@ -173,7 +175,7 @@ public final class TrafficRecorder implements CallObserver {
             }
         }
         for (Compare compare : txn.getCompareList()) {
-            byte[] key = startIfCovered(compare.getKey());
+            byte[] key = truncatedIfUnderPrefix(compare.getKey());
             if (key.length > 0) {
                 return key;
             }
@@ -181,9 +183,10 @@ public final class TrafficRecorder implements CallObserver {
         return NO_KEY;
     }
 
-    private byte[] startIfCovered(ByteString key) {
-        byte[] start = key.substring(0, Math.min(key.size(), levels.relevantBytes())).toByteArray();
-        return levels.covers(start) ? start : NO_KEY;
+    private byte[] truncatedIfUnderPrefix(ByteString key) {
+        byte[] truncated =
+                key.substring(0, Math.min(key.size(), levels.relevantBytes())).toByteArray();
+        return levels.covers(truncated) ? truncated : NO_KEY;
     }
 
     /**
@@ -214,7 +217,7 @@ public final class TrafficRecorder implements CallObserver {
             return new TrafficReport(
                     List.of(member),
                     seconds,
-                    sampler.hasSampled(),
+                    sampler.isEstimate(),
                     total,
                     users.largest(limit, total, SafeText::of),
                     addresses.largest(limit, total, SafeText::of),

@@ -12,7 +12,8 @@ import java.util.Comparator;
  * @param sentBytes size of the responses and of the events for watchers
  * @param nanos sum of the calls' durations, including their waits
  * @param watchers watchers at the end of the interval
- * @param waitedNanos the part of {@code nanos} in which calls waited for their turn or for a limit
+ * @param waitedNanos the part of {@code nanos} in which calls waited in the scheduler or for a rate
+ *     limit
  */
 public record TrafficRow(
         String name,
@@ -44,11 +45,11 @@ public record TrafficRow(
     }
 
     /**
-     * The largest of this row's shares of all calls, received bytes, sent bytes and time: from 0 to
-     * 1. The two directions are compared separately. Otherwise the bytes sent to watchers would
-     * hide the client that writes their keys.
+     * Computes this row's share of the total for calls, received bytes, sent bytes and time, and
+     * returns the largest, from 0 to 1. Received and sent bytes are not added up, because the bytes
+     * sent to watchers would then hide the client that writes their keys.
      */
-    public double shareOf(TrafficRow total) {
+    public double largestShareOf(TrafficRow total) {
         return Math.max(
                 Math.max(share(calls, total.calls), share(nanos, total.nanos)),
                 Math.max(
@@ -60,9 +61,9 @@ public record TrafficRow(
         return (double) part / Math.max(1, whole);
     }
 
-    /** Orders rows by {@link #shareOf}, the largest first. */
+    /** Orders rows by {@link #largestShareOf}, the largest first. */
     public static Comparator<TrafficRow> byShareOf(TrafficRow total) {
-        return Comparator.comparingDouble((TrafficRow row) -> -row.shareOf(total))
+        return Comparator.comparingDouble((TrafficRow row) -> -row.largestShareOf(total))
                 .thenComparingLong(row -> -row.watchers())
                 .thenComparing(TrafficRow::name);
     }
@@ -80,8 +81,8 @@ public record TrafficRow(
                 waitedNanos + other.waitedNanos);
     }
 
-    TrafficRow named(String other) {
+    TrafficRow withName(String newName) {
         return new TrafficRow(
-                other, calls, failed, receivedBytes, sentBytes, nanos, watchers, waitedNanos);
+                newName, calls, failed, receivedBytes, sentBytes, nanos, watchers, waitedNanos);
     }
 }

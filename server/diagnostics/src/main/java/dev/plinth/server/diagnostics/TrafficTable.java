@@ -14,9 +14,9 @@ import java.util.function.UnaryOperator;
  * Sums up the load per user, address or prefix for {@code plinth ctl top}, in bounded memory. Not
  * thread-safe.
  *
- * <p>When the table is full, it keeps the {@value #KEPT_PER_MEASURE} largest rows by each of calls,
- * bytes in each direction, time and watchers. A name that was dropped begins again at zero, so a
- * figure may be too low but never too high.
+ * <p>Each row has five <em>measures</em>: calls, received bytes, sent bytes, time and watchers.
+ * When the table is full, it keeps the {@value #KEPT_PER_MEASURE} largest rows by each measure. A
+ * name that was dropped begins again at zero, so a figure may be too low but never too high.
  */
 final class TrafficTable {
     static final int ROWS_MAX = 2048;
@@ -34,7 +34,7 @@ final class TrafficTable {
 
     void add(String name, TrafficRow load) {
         if (rows.size() == ROWS_MAX && !rows.containsKey(name)) {
-            rows.keySet().retainAll(largest(KEPT_PER_MEASURE));
+            rows.keySet().retainAll(namesOfLargest(KEPT_PER_MEASURE));
         }
         rows.merge(name, load, TrafficRow::plus);
     }
@@ -44,7 +44,7 @@ final class TrafficTable {
     }
 
     /** The names of the largest rows by each measure. */
-    private Set<String> largest(int count) {
+    private Set<String> namesOfLargest(int count) {
         Set<String> names = new HashSet<>();
         for (ToLongFunction<TrafficRow> measure : MEASURES) {
             // Sorting only numbers is quick enough for a thread that serves clients.
@@ -65,13 +65,14 @@ final class TrafficTable {
     }
 
     /**
-     * The {@code count} largest rows by each measure, the largest share first.
+     * Returns the {@code count} largest rows by each measure. The row with the largest share of
+     * {@code total} comes first.
      *
-     * @param text makes a name safe to show
+     * @param escape makes a name safe to show
      */
-    List<TrafficRow> largest(int count, TrafficRow total, UnaryOperator<String> text) {
-        return largest(count).stream()
-                .map(name -> Objects.requireNonNull(rows.get(name)).named(text.apply(name)))
+    List<TrafficRow> largest(int count, TrafficRow total, UnaryOperator<String> escape) {
+        return namesOfLargest(count).stream()
+                .map(name -> Objects.requireNonNull(rows.get(name)).withName(escape.apply(name)))
                 .sorted(TrafficRow.byShareOf(total))
                 .toList();
     }

@@ -58,7 +58,7 @@ class RuleEvaluationTest {
         Stream.concat(HEALTHY.lines(), Stream.of(changes))
                 .forEach(line -> lines.put(line.substring(0, line.lastIndexOf(' ')), line));
         MetricsPage page = new MetricsPage(String.join("\n", lines.values()));
-        return RuleEvaluation.of(
+        return RuleEvaluation.evaluate(
                         new MemberFacts("a", "v", page, Map.of("b", "m2\033"), alarms, 1, NOW))
                 .findings();
     }
@@ -67,7 +67,7 @@ class RuleEvaluationTest {
     void causesOfSlowCallsAreNotedOnlyIfTheyMatter() {
         assertThat(slowCalls(99, 80)).isEmpty();
         assertThat(slowCalls(5000, 4))
-                .containsExactly(Diagnosis.fine("slow calls", "p99 4.0 ms in the last 5 min", 4));
+                .containsExactly(Diagnosis.ok("slow calls", "p99 4.0 ms in the last 5 min", 4));
         assertThat(slowCalls(5000, 80))
                 .containsExactly(
                         Diagnosis.of(
@@ -82,7 +82,7 @@ class RuleEvaluationTest {
                 List.of(
                         new Row("disk", 0.7, 90, 85, List.of(), "Buy one."),
                         new Row("pause", 0.3, 90, 85, List.of(), ""));
-        return RuleEvaluation.of(
+        return RuleEvaluation.evaluate(
                         new MemberFacts(
                                 "a", "v", new MetricsPage(HEALTHY), Map.of(), Set.of(), 1, NOW),
                         new SlowCallReport(300, calls, 1, p99Millis, 900, 50, causes, List.of()))

@@ -17,7 +17,7 @@ import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.clients.activity.ActiveWatcher;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
-import dev.plinth.server.clients.activity.KeptRequest;
+import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.testing.QuietLog;
@@ -63,11 +63,11 @@ class TrafficRecorderTest {
     void countsByUserOrCertificateAddressAndPrefix() {
         TrafficRecorder recorder = recorder("", 1);
         ActiveWatcher watcher = new ActiveWatcher(BANK, "", "/b/".getBytes(UTF_8));
-        observers.opened(visitor -> visitor.accept(watcher));
-        recorder.ended(call(SHOP, "eve\033", put("/a/1"), Status.OK, 10));
-        recorder.ended(call(SHOP, "", put("/a/2"), Status.PERMISSION_DENIED, 0));
-        recorder.ended(call(SHOP, "", StatusRequest.getDefaultInstance(), Status.OK, 20));
-        recorder.sent(watcher, 1000);
+        observers.addWatchStream(visitor -> visitor.accept(watcher));
+        recorder.onCallEnded(call(SHOP, "eve\033", put("/a/1"), Status.OK, 10));
+        recorder.onCallEnded(call(SHOP, "", put("/a/2"), Status.PERMISSION_DENIED, 0));
+        recorder.onCallEnded(call(SHOP, "", StatusRequest.getDefaultInstance(), Status.OK, 20));
+        recorder.onEventsSent(watcher, 1000);
         now += 2_000_000_000L;
 
         TrafficReport report = recorder.finish("m", 10);
@@ -102,9 +102,9 @@ class TrafficRecorderTest {
                         .addSuccess(RequestOp.newBuilder().setRequestPut(put("/b/1")))
                         .addSuccess(RequestOp.newBuilder().setRequestTxn(nested))
                         .build();
-        recorder.ended(call(SHOP, "", txn, Status.OK, 0));
-        recorder.ended(call(BANK, "", put("/b/1"), Status.OK, 0));
-        recorder.ended(call(BANK, "", StatusRequest.getDefaultInstance(), Status.OK, 0));
+        recorder.onCallEnded(call(SHOP, "", txn, Status.OK, 0));
+        recorder.onCallEnded(call(BANK, "", put("/b/1"), Status.OK, 0));
+        recorder.onCallEnded(call(BANK, "", StatusRequest.getDefaultInstance(), Status.OK, 0));
 
         TrafficReport report = recorder.finish("m", 10);
         assertThat(report.users()).extracting(TrafficRow::name).containsExactly("shop");
@@ -116,8 +116,8 @@ class TrafficRecorderTest {
         TrafficRecorder recorder = recorder("", 1);
         int[] decoded = {0};
         PutRequest small = put("/small/1");
-        KeptRequest kept =
-                new KeptRequest() {
+        LazilyDecodedRequest kept =
+                new LazilyDecodedRequest() {
                     @Override
                     public MessageLite message() {
                         decoded[0]++;
@@ -132,10 +132,10 @@ class TrafficRecorderTest {
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         // 100,000 calls a second, for two seconds.
         for (int i = 0; i < 200_000; i++, now += 10_000) {
-            recorder.ended(
+            recorder.onCallEnded(
                     new EndedCall(call, SHOP, "", kept, now - 5, EndedCall.Result.of(Status.OK)));
             if (i % 20_000 == 0) {
-                recorder.ended(call(BANK, "", put("/large/1"), Status.OK, 1 << 20));
+                recorder.onCallEnded(call(BANK, "", put("/large/1"), Status.OK, 1 << 20));
             }
         }
         TrafficReport report = recorder.finish("m", 10);

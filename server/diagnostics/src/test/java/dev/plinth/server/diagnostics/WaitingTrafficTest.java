@@ -48,11 +48,11 @@ class WaitingTrafficTest {
                         run();
                     }
                 };
-        call.asks(PutRequest.getDefaultInstance());
-        call.madeBy(user);
-        call.reader().message(new byte[0], 0, 0);
+        call.recordRequest(PutRequest.getDefaultInstance());
+        call.recordUser(user);
+        call.reader().onMessage(new byte[0], 0, 0);
         if (waitNanos == 0) {
-            call.reader().halfClosed();
+            call.reader().onHalfClose();
         } else {
             call.permit().suspend();
             now += waitNanos;

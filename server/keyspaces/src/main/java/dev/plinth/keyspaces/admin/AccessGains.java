@@ -16,12 +16,12 @@ import java.util.stream.Collectors;
 
 /**
  * Compares the catalogs before and after a change, and says which clients have gained access to
- * which store. It asks the {@link RoutingRules}, so it also finds what a command does to stores
- * that it does not name. Only certificates count, because any client may choose any port or server
- * name.
+ * which store. It asks the {@link RoutingRules}, so it also finds side effects on stores that the
+ * command does not name. Only <i>client names</i>, the common names in certificates, restrict
+ * access, because any client may choose any port or server name.
  */
 final class AccessGains {
-    static final String STRANGERS = "Every client that no keyspace lists or has listed";
+    static final String STRANGERS_TEXT = "Every client that no keyspace lists or has listed";
 
     private static final int NAMES_MAX = 20;
 
@@ -35,7 +35,7 @@ final class AccessGains {
     private final RoutingRules after;
 
     /** All client names that either catalog mentions. */
-    private final Set<String> known = new TreeSet<>();
+    private final Set<String> knownClientNames = new TreeSet<>();
 
     private final List<String> sentences = new ArrayList<>();
 
@@ -43,9 +43,10 @@ final class AccessGains {
         before = new RoutingRules(earlier, /* memberUrls= */ List.of());
         after = new RoutingRules(later, /* memberUrls= */ List.of());
         for (Catalog catalog : List.of(earlier, later)) {
-            known.addAll(catalog.main().clientNames());
-            known.addAll(catalog.retired().clientNames());
-            catalog.keyspaces().forEach(each -> known.addAll(each.address().clientNames()));
+            knownClientNames.addAll(catalog.mainAddress().clientNames());
+            knownClientNames.addAll(catalog.retiredNames().clientNames());
+            catalog.keyspaces()
+                    .forEach(each -> knownClientNames.addAll(each.address().clientNames()));
         }
     }
 
@@ -71,16 +72,18 @@ final class AccessGains {
 
     private void addForMain() {
         addSentences(
-                "the main store", known, name -> isInMain(after, name) && !isInMain(before, name));
+                "the main store",
+                knownClientNames,
+                name -> reachesMainStore(after, name) && !reachesMainStore(before, name));
     }
 
-    private static boolean isInMain(RoutingRules rules, String clientName) {
+    private static boolean reachesMainStore(RoutingRules rules, String clientName) {
         return rules.choose(
                         new ClientInfo(
                                 /* port= */ 0,
                                 /* serverName= */ "",
                                 clientName,
-                                /* isPlainSocket= */ false))
+                                /* isPlainUnixSocket= */ false))
                 .equals(RoutingDecision.MAIN);
     }
 
@@ -89,21 +92,21 @@ final class AccessGains {
         List<String> listed = keyspace.address().clientNames();
         addSentences(
                 "keyspace " + keyspace.name(),
-                listed.isEmpty() ? known : new TreeSet<>(listed),
+                listed.isEmpty() ? knownClientNames : new TreeSet<>(listed),
                 name ->
                         after.admits(keyspace, name)
                                 && (former == null || !before.admits(former, name)));
     }
 
-    private void addSentences(String store, Set<String> candidates, Predicate<String> gains) {
-        if (gains.test(STRANGER)) {
-            sentences.add(STRANGERS + " gains access to " + store + ".");
+    private void addSentences(String store, Set<String> candidates, Predicate<String> gainsAccess) {
+        if (gainsAccess.test(STRANGER)) {
+            sentences.add(STRANGERS_TEXT + " gains access to " + store + ".");
         }
         // The sentence about strangers already covers the names that no keyspace has ever listed.
         List<String> names =
                 candidates.stream()
-                        .filter(gains)
-                        .filter(name -> !gains.test(STRANGER) || before.isTenant(name))
+                        .filter(gainsAccess)
+                        .filter(name -> !gainsAccess.test(STRANGER) || before.isTenant(name))
                         .toList();
         if (!names.isEmpty()) {
             int more = names.size() - NAMES_MAX;

@@ -13,24 +13,25 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses a store's new address, that is its port and names, if it cannot work on this member. Most
- * checks skip the port and the names that the store had before, so that an old mistake does not
- * block other changes.
+ * Refuses a store's new address if it cannot work on this member. An address routes connections to
+ * the store by port, by <em>server name</em> (TLS SNI), or by <em>client name</em> (the name in the
+ * client's certificate). Most checks skip the port and the names that the store had before, so that
+ * an old mistake does not block other changes.
  *
  * @param memberHosts the server names that always lead to the main store
- * @param certificate the names in the certificate of the client ports; null if the operator has not
- *     given a certificate, so that clients do not verify it
+ * @param certificateNames the names in the certificate of the client ports; null if the operator
+ *     has not given a certificate, so that clients do not verify it
  */
 record AddressRules(
         Catalog catalog,
         Set<String> memberHosts,
         ClientListeners listeners,
-        @Nullable CertificateNames certificate) {
+        @Nullable CertificateNames certificateNames) {
 
     /**
      * Whether clients reach this address by this client name alone, without a port or server name.
      */
-    static boolean selects(String clientName, Address address) {
+    static boolean isReachedByClientNameAlone(String clientName, Address address) {
         return address.port() == 0
                 && address.serverNames().isEmpty()
                 && address.clientNames().contains(clientName);
@@ -38,55 +39,61 @@ record AddressRules(
 
     /**
      * Checks the change of the named keyspace's address. {@code before} is {@link Address#NONE} for
-     * a keyspace that is new or comes back.
+     * a keyspace that is new or undeleted.
      */
     void checkKeyspace(String keyspace, Address before, Address after) throws RefusedException {
-        checkWithOthers(keyspace, after);
+        checkValidAndDistinct(keyspace, after);
         require(
                 !after.equals(Address.NONE),
                 "clients could not reach this keyspace: it needs --port, --server-name or --client-name");
         if (after.port() != 0 && after.port() != before.port()) {
-            String obstacle = listeners.portObstacle(after.port());
+            String obstacle = listeners.whyPortIsUnavailable(after.port());
             require(obstacle == null, "--port " + after.port() + ": " + obstacle);
         }
         checkTls(before, after);
         for (String name : added(before.serverNames(), after.serverNames())) {
-            String flag = "--server-name " + SafeText.of(name) + ": ";
+            String messagePrefix = "--server-name " + SafeText.of(name) + ": ";
             require(
                     !memberHosts.contains(name),
-                    flag + "this is the host of a member, and always leads to the main store");
-            if (certificate != null) {
+                    messagePrefix
+                            + "this is the host of a member, and always leads to the main store");
+            if (certificateNames != null) {
                 require(
-                        certificate.isOf(name),
-                        flag
+                        certificateNames.isValidFor(name),
+                        messagePrefix
                                 + "clients would reject the certificate of --cert-file, which is only valid for "
-                                + SafeText.of(String.join(", ", certificate.alternatives()))
+                                + SafeText.of(
+                                        String.join(", ", certificateNames.alternativeNames()))
                                 + ". Add the name or a wildcard to it on all members");
             }
         }
-        for (String name : catalog.main().clientNames()) {
+        for (String name : catalog.mainAddress().clientNames()) {
             require(
-                    !selects(name, after) || selects(name, before),
+                    !isReachedByClientNameAlone(name, after)
+                            || isReachedByClientNameAlone(name, before),
                     "--client-name "
                             + SafeText.of(name)
                             + ": this name leads to the main store. Remove it there, or give the"
                             + " keyspace a --port or a --server-name too");
         }
-        NameRules.checkApart(after, catalog.main(), Catalog.MAIN);
+        NameRules.checkNoConflict(after, catalog.mainAddress(), Catalog.MAIN);
     }
 
+    /**
+     * Checks the main store's new address, and the changes of the access policy that come with it.
+     */
     void checkMain(Address after, List<AccessPolicy.Decision> decisions) throws RefusedException {
         require(
                 listeners.verifiesCertificates()
                         || !decisions.contains(AccessPolicy.Decision.ADMIT_LISTED),
                 "--admit listed needs client certificates, but the member does not ask for any");
         require(after.port() == 0, "the main store has the ports of --listen-client-urls");
-        checkTls(catalog.main(), after);
-        for (String name : added(catalog.main().clientNames(), after.clientNames())) {
+        checkTls(catalog.mainAddress(), after);
+        for (String name : added(catalog.mainAddress().clientNames(), after.clientNames())) {
             for (Keyspace keyspace : catalog.keyspaces()) {
                 require(
                         keyspace.state() == Keyspace.State.DELETED
-                                || !selects(name, keyspace.address()),
+                                || !isReachedByClientNameAlone(name, keyspace.address()),
                         "the client name "
                                 + SafeText.of(name)
                                 + " leads to keyspace "
@@ -94,18 +101,18 @@ record AddressRules(
                                 + ", whose clients would get the main store instead");
             }
         }
-        checkWithOthers(Catalog.MAIN, after);
+        checkValidAndDistinct(Catalog.MAIN, after);
     }
 
     /**
      * Refuses an address that is invalid or collides with another keyspace's. The catalog would
      * refuse it too, but only after the upload of a snapshot.
      */
-    private void checkWithOthers(String keyspace, Address address) throws RefusedException {
+    private void checkValidAndDistinct(String keyspace, Address address) throws RefusedException {
         NameRules.checkAddress(address);
         for (Keyspace other : catalog.keyspaces()) {
             if (other.state() != Keyspace.State.DELETED && !other.name().equals(keyspace)) {
-                NameRules.checkApart(address, other.address(), other.name());
+                NameRules.checkNoConflict(address, other.address(), other.name());
             }
         }
     }
@@ -132,7 +139,7 @@ record AddressRules(
 
     private static void require(boolean isMet, String complaint) throws RefusedException {
         if (!isMet) {
-            throw RefusedException.unmapped(complaint);
+            throw RefusedException.withUnknownStatus(complaint);
         }
     }
 }

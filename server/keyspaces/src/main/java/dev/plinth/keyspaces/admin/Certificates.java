@@ -27,7 +27,7 @@ record Certificates(ServerConfig config) {
     private static final String RISK = ", so a tenant could read and change all keyspaces there";
 
     /** The names of the client ports' certificate; null if the operator has not given one. */
-    @Nullable CertificateNames ofClientPort() throws IOException {
+    @Nullable CertificateNames clientPortNames() throws IOException {
         Path file = config.clients().tls().certificate();
         try {
             return file == null ? null : CertificateNames.of(read(file).getFirst());
@@ -40,10 +40,10 @@ record Certificates(ServerConfig config) {
      * Returns a test of whether clients accept the certificate for a server name. A renewed
      * certificate may lack a name that a keyspace uses.
      */
-    Predicate<String> servedNames() {
+    Predicate<String> serverNameMatcher() {
         try {
-            CertificateNames names = ofClientPort();
-            return names == null ? _ -> true : names::isOf;
+            CertificateNames names = clientPortNames();
+            return names == null ? _ -> true : names::isValidFor;
         } catch (IOException _) {
             // The member goes on with the previous certificate, and has logged that.
             return _ -> true;
@@ -54,12 +54,12 @@ record Certificates(ServerConfig config) {
      * Returns a finding for {@code plinth ctl doctor} if tenants, the clients of keyspaces, could
      * use the peer port. That port needs no login.
      */
-    List<Diagnosis> ofPeerPort(List<KeyspaceEntry> keyspaces) {
+    List<Diagnosis> peerPortFindings(List<KeyspaceEntry> keyspaces) {
         TlsSettings peers = config.peers().tls();
         TlsSettings clients = config.clients().tls();
         if (!peers.demandsCertificate()
                 || !config.listeners().peer().stream()
-                        .flatMap(url -> url.served().stream())
+                        .flatMap(url -> url.servedUrls().stream())
                         .allMatch(ListenUrl::isSecure)) {
             return finding(
                     clients.demandsCertificate() ? Severity.WARNING : Severity.NOTE,
@@ -71,13 +71,13 @@ record Certificates(ServerConfig config) {
                     keyspaces.stream()
                             .flatMap(keyspace -> keyspace.address().clientNames().stream())
                             .anyMatch(peers.allowedNames()::contains);
-            boolean namesLetTenantsIn =
+            boolean allowListAdmitsTenants =
                     peers.allowedNames().isEmpty()
                             ? peers.allowedHosts().isEmpty()
                             : allowsTenantName;
             return clients.demandsCertificate()
-                            && namesLetTenantsIn
-                            && peersTrustClientCa(peers.authorities(), clients.authorities())
+                            && allowListAdmitsTenants
+                            && peersTrustClientCa(peers.caFile(), clients.caFile())
                     ? finding(
                             Severity.WARNING,
                             "the peer port accepts the certificates of clients" + RISK,
@@ -96,15 +96,16 @@ record Certificates(ServerConfig config) {
      * Whether peers trust one of the clients' CAs, or its issuer. A null path stands for the
      * system's trusted CAs.
      */
-    private static boolean peersTrustClientCa(@Nullable Path peers, @Nullable Path clients)
-            throws IOException {
-        if (peers == null || clients == null) {
-            return peers == null && clients == null;
+    private static boolean peersTrustClientCa(
+            @Nullable Path peerCaFile, @Nullable Path clientCaFile) throws IOException {
+        if (peerCaFile == null || clientCaFile == null) {
+            return peerCaFile == null && clientCaFile == null;
         }
-        List<X509Certificate> ofClients = read(clients);
-        for (X509Certificate peer : read(peers)) {
-            for (X509Certificate client : ofClients) {
-                if (peer.getPublicKey().equals(client.getPublicKey()) || hasIssued(peer, client)) {
+        List<X509Certificate> clientCas = read(clientCaFile);
+        for (X509Certificate peerCa : read(peerCaFile)) {
+            for (X509Certificate clientCa : clientCas) {
+                if (peerCa.getPublicKey().equals(clientCa.getPublicKey())
+                        || hasIssued(peerCa, clientCa)) {
                     return true;
                 }
             }

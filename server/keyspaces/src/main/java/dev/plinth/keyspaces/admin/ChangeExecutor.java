@@ -65,13 +65,13 @@ final class ChangeExecutor {
      * shut out, so that the caller can combine the lists of all members.
      */
     Outcome check() throws RefusedException, IOException {
-        MainAccess access = examine();
+        MainAccess impact = examine();
         ChangeRequest.Content content = change.content();
         if (content != null) {
             transfers.requireRoom(content.bytes());
         }
         return Outcome.unchanged(
-                MemberIds.text(parts.local().memberId()), access, /* keyspace= */ null);
+                MemberIds.text(parts.local().memberId()), impact, /* keyspace= */ null);
     }
 
     /**
@@ -79,20 +79,26 @@ final class ChangeExecutor {
      *
      * @param snapshot the uploaded file, if the change has one
      */
-    Outcome make(@Nullable Path snapshot)
+    Outcome execute(@Nullable Path snapshot)
             throws RefusedException, IOException, InterruptedException {
-        MainAccess access = examine();
-        if (!access.shutOut().isEmpty() && !change.force()) {
-            throw RefusedException.unmapped(access.complaint());
+        MainAccess impact = examine();
+        if (!impact.shutOut().isEmpty() && !change.force()) {
+            throw RefusedException.withUnknownStatus(impact.refusalText());
         }
-        if (!access.added().equals(Address.NONE)) {
-            // The main store must list the caller's names to keep admitting it. Add them first, so
-            // that a crash between the two steps does not lock the caller out. This step alone
-            // shuts nobody out.
-            Address main = MainAccess.union(catalog.main(), access.added());
-            await(parts.control().update(Catalog.MAIN, catalog.main(), main, /* quotaBytes= */ 0));
+        if (!impact.added().equals(Address.NONE)) {
+            // To keep admitting the caller, the main store must list the caller's names. Add them
+            // before the requested change, so that a crash in between does not lock the caller out.
+            // Adding names shuts nobody out.
+            Address main = MainAccess.union(catalog.mainAddress(), impact.added());
+            await(
+                    parts.control()
+                            .update(
+                                    Catalog.MAIN,
+                                    catalog.mainAddress(),
+                                    main,
+                                    /* quotaBytes= */ 0));
         }
-        return apply(access, snapshot);
+        return apply(impact, snapshot);
     }
 
     /**
@@ -103,26 +109,28 @@ final class ChangeExecutor {
     private MainAccess examine() throws RefusedException, IOException {
         if (changesMainStore()) {
             if (change.action() != ChangeRequest.Action.UPDATE) {
-                throw RefusedException.unmapped(
+                throw RefusedException.withUnknownStatus(
                         "main is the cluster's own store; only keyspace update works on it");
             }
             addressRules().checkMain(settings().address(), settings().decisions());
             tenantRules().checkMain(settings().address());
-            return lockoutRules().ofMain(openingRules().ofMain(settings().address()));
+            return lockoutRules()
+                    .assessMainStoreChange(
+                            openingRules().catalogAfterMainUpdate(settings().address()));
         }
         NameRules.checkName(change.keyspace());
         return switch (change.action()) {
             case CREATE -> examineCreation();
             case UPDATE -> {
-                MainAccess access =
+                MainAccess impact =
                         examineAddress(
                                 liveKeyspace(), liveKeyspace().address(), settings().address());
                 openingRules().checkKeyspace(liveKeyspace(), settings().address());
-                yield access;
+                yield impact;
             }
             case UNDELETE -> {
                 Keyspace deleted = deletedKeyspace();
-                requireReplicas(deleted);
+                requireNotOrphan(deleted);
                 requireMemory();
                 yield examineAddress(deleted, /* before= */ Address.NONE, deleted.address());
             }
@@ -143,7 +151,8 @@ final class ChangeExecutor {
 
     private MainAccess examineCreation() throws RefusedException, IOException {
         if (entriesWithName().stream().anyMatch(entry -> !entry.isDeleted())) {
-            throw RefusedException.unmapped("keyspace " + change.keyspace() + " exists already");
+            throw RefusedException.withUnknownStatus(
+                    "keyspace " + change.keyspace() + " exists already");
         }
         requireMemory();
         ChangeRequest.Settings settings = settings();
@@ -178,7 +187,7 @@ final class ChangeExecutor {
                         keyspace.assignments(),
                         /* keepUntilMillis= */ 0);
         tenantRules().checkKeyspace(changed);
-        return lockoutRules().ofKeyspace(changed);
+        return lockoutRules().assessKeyspaceChange(changed);
     }
 
     private void examineRestore(Keyspace live) throws RefusedException {
@@ -189,22 +198,22 @@ final class ChangeExecutor {
         ChangeRequest.Content content = change.content();
         long revision = replica == null ? 0 : replica.services().state().store().currentRevision();
         if (content != null && content.revision() <= revision) {
-            throw RefusedException.unmapped(
+            throw RefusedException.withUnknownStatus(
                     "the keyspace has reached revision %s, so its clients would not notice a restore to revision %s; use a larger --bump-revision"
                             .formatted(revision, content.revision()));
         }
     }
 
     /**
-     * Refuses to undelete an orphan, which has had no replicas since a restore of the main store,
-     * and so would never run.
+     * Refuses to undelete an orphan: a keyspace whose record came from a restored snapshot of the
+     * main store. An orphan has no replicas, so it would never run.
      */
-    private void requireReplicas(Keyspace deleted) throws RefusedException {
+    private void requireNotOrphan(Keyspace deleted) throws RefusedException {
         if (!deleted.isOrphan()) {
             return;
         }
         String name = deleted.name();
-        throw RefusedException.unmapped(
+        throw RefusedException.withUnknownStatus(
                 """
                 the main store was restored without the replicas of this keyspace %s, so they cannot run again. \
                 Take its content from a backup, a snapshot, or its folder %s on a member that still has that:
@@ -212,7 +221,7 @@ final class ChangeExecutor {
                 """
                         .formatted(
                                 name,
-                                parts.files().get().directory(deleted).toAbsolutePath(),
+                                parts.replicas().get().directory(deleted).toAbsolutePath(),
                                 catalog.byName(name) != null
                                         ? "restore " + name
                                         : "create " + name + flagsOf(deleted)));
@@ -244,9 +253,9 @@ final class ChangeExecutor {
                 catalog.keyspaces().stream()
                         .filter(each -> each.state() != Keyspace.State.DELETED)
                         .count();
-        String obstacle = parts.memoryObstacle().apply((int) live + 1);
-        if (obstacle != null) {
-            throw RefusedException.unmapped(obstacle);
+        String refusal = parts.whyMemoryIsInsufficient().apply((int) live + 1);
+        if (refusal != null) {
+            throw RefusedException.withUnknownStatus(refusal);
         }
     }
 
@@ -254,7 +263,7 @@ final class ChangeExecutor {
             throws RefusedException {
         ChangeRequest.Content content = change.content();
         if (content != null && quotaBytes > 0 && content.bytes() > quotaBytes) {
-            throw RefusedException.unmapped(
+            throw RefusedException.withUnknownStatus(
                     "the snapshot has %s, but the keyspace's quota is %s; %s"
                             .formatted(
                                     Amounts.bytes((double) content.bytes()),
@@ -263,7 +272,7 @@ final class ChangeExecutor {
         }
     }
 
-    private Outcome apply(MainAccess access, @Nullable Path snapshot)
+    private Outcome apply(MainAccess impact, @Nullable Path snapshot)
             throws RefusedException, InterruptedException {
         KeyspaceControl control = parts.control();
         String name = change.keyspace();
@@ -272,39 +281,39 @@ final class ChangeExecutor {
                 Address address = settings().address();
                 long quota = settings().quotaBytes();
                 yield awaitOutcome(
-                        access,
+                        impact,
                         await(control.create(name, address, quota, snapshot)),
                         /* former= */ null);
             }
             case UPDATE -> {
                 update(settings());
                 yield awaitOutcome(
-                        access,
+                        impact,
                         changesMainStore() ? null : afterChange(liveKeyspace()),
                         /* former= */ null);
             }
             case DELETE -> {
                 await(control.delete(keyspaceToDelete().clusterId(), change.keepMillis()));
-                yield awaitOutcome(access, /* keyspace= */ null, afterChange(keyspaceToDelete()));
+                yield awaitOutcome(impact, /* keyspace= */ null, afterChange(keyspaceToDelete()));
             }
             case UNDELETE -> {
                 await(control.undelete(deletedKeyspace().clusterId()));
-                yield awaitOutcome(access, afterChange(deletedKeyspace()), /* former= */ null);
+                yield awaitOutcome(impact, afterChange(deletedKeyspace()), /* former= */ null);
             }
             case RESTORE -> {
                 if (snapshot == null) {
-                    throw RefusedException.unmapped("a restore needs a snapshot");
+                    throw RefusedException.withUnknownStatus("a restore needs a snapshot");
                 }
                 Keyspace restored = await(control.restore(name, snapshot, change.keepMillis()));
-                yield awaitOutcome(access, restored, afterChange(liveKeyspace()));
+                yield awaitOutcome(impact, restored, afterChange(liveKeyspace()));
             }
             case REPAIR -> {
                 await(control.repair(liveKeyspace().clusterId()));
-                yield awaitOutcome(access, afterChange(liveKeyspace()), /* former= */ null);
+                yield awaitOutcome(impact, afterChange(liveKeyspace()), /* former= */ null);
             }
             case DISARM -> {
-                disarm(Lookup.replica(parts.local(), name).services().state());
-                yield awaitOutcome(access, afterChange(liveKeyspace()), /* former= */ null);
+                disarm(KeyspaceLookup.replica(parts.local(), name).services().state());
+                yield awaitOutcome(impact, afterChange(liveKeyspace()), /* former= */ null);
             }
         };
     }
@@ -319,7 +328,7 @@ final class ChangeExecutor {
         List<AccessPolicy.Decision> decisions = changesMainStore() ? wanted.decisions() : List.of();
         for (AccessPolicy.Decision decision : decisions) {
             if (!decision.restricts()) {
-                await(control.decide(decision));
+                await(control.changeAccessPolicy(decision));
             }
         }
         await(
@@ -327,7 +336,7 @@ final class ChangeExecutor {
                         change.keyspace(), wanted.before(), wanted.address(), wanted.quotaBytes()));
         for (AccessPolicy.Decision decision : decisions) {
             if (decision.restricts()) {
-                await(control.decide(decision));
+                await(control.changeAccessPolicy(decision));
             }
         }
     }
@@ -338,10 +347,10 @@ final class ChangeExecutor {
      */
     private static void disarm(MemberState state) throws RefusedException, InterruptedException {
         InternalProposer proposals = new InternalProposer(state.member());
-        await(proposals.afterBarrier());
+        await(proposals.readBarrier());
         for (AlarmMember alarm : state.alarms().active()) {
             await(
-                    proposals.executed(
+                    proposals.proposeAsync(
                             InternalRaftRequest.ALARM_FIELD_NUMBER,
                             AlarmRequest.newBuilder()
                                     .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
@@ -357,18 +366,18 @@ final class ChangeExecutor {
      * @param former the keyspace that the change has deleted or replaced, if any
      */
     private Outcome awaitOutcome(
-            MainAccess access, @Nullable Keyspace keyspace, @Nullable Keyspace former)
+            MainAccess impact, @Nullable Keyspace keyspace, @Nullable Keyspace former)
             throws RefusedException, InterruptedException {
         // A script's next command may use the new port.
-        await(parts.listeners().settled());
+        await(parts.listeners().whenMatchingCatalog());
         return new Outcome(
                 MemberIds.text(parts.local().memberId()),
-                access,
+                impact,
                 keyspace == null ? null : KeyspaceEntry.of(keyspace),
                 former == null ? null : KeyspaceEntry.of(former),
                 former == null
                         ? null
-                        : parts.files().get().directory(former).toAbsolutePath().toString(),
+                        : parts.replicas().get().directory(former).toAbsolutePath().toString(),
                 /* isStarting= */ change.action() == ChangeRequest.Action.UNDELETE
                         && keyspace != null
                         && keyspace.state() != Keyspace.State.DELETED
@@ -392,27 +401,30 @@ final class ChangeExecutor {
     private ChangeRequest.Settings settings() throws RefusedException {
         ChangeRequest.Settings settings = change.settings();
         if (settings == null) {
-            throw RefusedException.unmapped(
+            throw RefusedException.withUnknownStatus(
                     "the change of " + SafeText.of(change.keyspace()) + " has no settings");
         }
         return settings;
     }
 
     private List<KeyspaceEntry> entriesWithName() {
-        return Lookup.entries(catalog, change.keyspace());
+        return KeyspaceLookup.entries(catalog, change.keyspace());
     }
 
     /** The keyspace that has the requested name, as it was before the change. */
     private Keyspace liveKeyspace() throws RefusedException {
-        return beforeChange(Lookup.live(entriesWithName(), change.keyspace(), change.id()));
+        return beforeChange(
+                KeyspaceLookup.findLive(entriesWithName(), change.keyspace(), change.id()));
     }
 
     private Keyspace keyspaceToDelete() throws RefusedException {
-        return beforeChange(Lookup.toDelete(entriesWithName(), change.keyspace(), change.id()));
+        return beforeChange(
+                KeyspaceLookup.findForDeletion(entriesWithName(), change.keyspace(), change.id()));
     }
 
     private Keyspace deletedKeyspace() throws RefusedException {
-        return beforeChange(Lookup.deleted(entriesWithName(), change.keyspace(), change.id()));
+        return beforeChange(
+                KeyspaceLookup.findDeleted(entriesWithName(), change.keyspace(), change.id()));
     }
 
     private Keyspace beforeChange(KeyspaceEntry entry) {
@@ -427,7 +439,7 @@ final class ChangeExecutor {
 
     private AddressRules addressRules() throws IOException {
         return new AddressRules(
-                catalog, memberHosts(), parts.listeners(), certificates.ofClientPort());
+                catalog, memberHosts(), parts.listeners(), certificates.clientPortNames());
     }
 
     private LockoutRules lockoutRules() {
@@ -445,7 +457,7 @@ final class ChangeExecutor {
                 parts.local().members().list().stream()
                         .flatMap(member -> member.clientUrls().stream())
                         .toList(),
-                change.force() ? List.of() : parts.listeners().tenants());
+                change.force() ? List.of() : parts.listeners().tenantConnections());
     }
 
     /**

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * nulls of missing fields.
  *
  * @param keyspace its name; {@code main} can only be updated
- * @param id its cluster ID, in hexadecimal; empty for the keyspace that has this name now
+ * @param id the keyspace's cluster ID, in hexadecimal. If empty, the name alone selects the
+ *     keyspace
  * @param settings the new settings, for a creation or an update
  * @param keepMillis how long the files stay after a deletion or a restore
  * @param content the snapshot to create or restore it from
@@ -47,7 +48,8 @@ public record ChangeRequest(
     /**
      * The settings that a store is to have.
      *
-     * @param before the address that the operator has seen. An update fails if it has changed since
+     * @param before the store's address as the operator last saw it. An update fails if it has
+     *     changed since
      * @param decisions the changes of the access policy in an update of the main store. For a
      *     keyspace, only {@code ADMIT_ALL} has an effect: it allows removing the last client name
      */
@@ -70,7 +72,8 @@ public record ChangeRequest(
     /**
      * The snapshot from which a keyspace is created or restored.
      *
-     * @param upload the ID of its {@link Transfer}; a check does not need one
+     * @param upload the ID of its {@link Transfer}; not needed if the request is only checked, and
+     *     not carried out
      * @param revision its revision, which a restore compares with that of the live keyspace
      */
     public record Content(String upload, long bytes, long revision) {
@@ -86,7 +89,7 @@ public record ChangeRequest(
         ownServerNames = List.copyOf(Objects.requireNonNullElse(ownServerNames, List.of("")));
     }
 
-    public ChangeRequest with(Content snapshot) {
+    public ChangeRequest withContent(Content snapshot) {
         return new ChangeRequest(
                 action, keyspace, id, settings, keepMillis, snapshot, ownServerNames, force);
     }

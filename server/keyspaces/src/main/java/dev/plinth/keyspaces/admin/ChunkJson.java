@@ -13,16 +13,16 @@ import java.util.Base64;
  * which would copy it ten times. Collecting that garbage would pause all keyspaces.
  */
 public record ChunkJson(StringValue document, String base64) {
-    private static final String FIELD = "\"data\":\"";
+    private static final String DATA_FIELD_START = "\"data\":\"";
 
     /**
      * Splits a document. If it has no field {@code data}, or that contains JSON escapes, the
      * document stays whole for Gson to parse, and {@code base64} is empty.
      */
-    static ChunkJson cut(StringValue message) {
+    static ChunkJson split(StringValue message) {
         String text = message.getValue();
-        int field = text.indexOf(FIELD);
-        int from = field + FIELD.length();
+        int field = text.indexOf(DATA_FIELD_START);
+        int from = field + DATA_FIELD_START.length();
         int to = field < 0 ? -1 : text.indexOf('"', from);
         if (to < 0 || text.indexOf('\\', from, to) >= 0) {
             return new ChunkJson(message, "");
@@ -40,11 +40,11 @@ public record ChunkJson(StringValue document, String base64) {
      * Encodes a document whose field {@code data} is empty, and inserts {@code base64} there
      * without copying it.
      */
-    public static StringValue paste(Object document, ByteString base64) {
+    public static StringValue encodeWithData(Object document, ByteString base64) {
         String text = InsightCalls.encode(document).getValue();
-        int field = text.indexOf(FIELD + '"');
+        int field = text.indexOf(DATA_FIELD_START + '"');
         Check.that(field >= 0, "the document has no empty data");
-        int at = field + FIELD.length();
+        int at = field + DATA_FIELD_START.length();
         ByteString whole =
                 ByteString.copyFromUtf8(text.substring(0, at))
                         .concat(base64)

@@ -22,28 +22,28 @@ public interface ClientListeners {
     boolean verifiesCertificates();
 
     /** Why a keyspace cannot have this port; null if it can. */
-    @Nullable String portObstacle(int port);
+    @Nullable String whyPortIsUnavailable(int port);
 
     /** Why a keyspace's port is not open; null if it is. */
-    @Nullable String portTrouble(int port);
+    @Nullable String whyPortIsNotOpen(int port);
 
     /**
      * Whether a keyspace has reached its limit of connections on this member. The default is for
      * tests, and {@link MemberListeners} overrides it.
      */
-    default boolean isFull(long clusterId) {
+    default boolean isAtConnectionLimit(long clusterId) {
         return false;
     }
 
     /**
-     * Returns the names of the main store's open connections that the catalog {@code next} would
-     * refuse, or lead elsewhere.
+     * Returns the names of the clients that are connected to the main store, but that the catalog
+     * {@code next} would refuse or route to another store.
      */
-    List<Names> lockedOut(Catalog next);
+    List<Names> clientsLockedOutBy(Catalog next);
 
     /** Returns the port and the names of each open connection to a keyspace. */
-    List<ClientInfo> tenants();
+    List<ClientInfo> tenantConnections();
 
     /** Completes when the open ports and connections match the current catalog. */
-    CompletionStage<Void> settled();
+    CompletionStage<Void> whenMatchingCatalog();
 }

@@ -21,7 +21,7 @@ import java.util.function.Supplier;
  * The download of a replica's snapshot by an operator. A thread reads a pinned version of the
  * database, one piece ahead of the caller, so this needs no file and little memory. Thread-safe.
  */
-final class Download implements Transfers.Open {
+final class Download implements Transfers.OpenTransfer {
     /**
      * How often a waiting download checks whether its replica has stopped. The replica cannot close
      * its database until the download has released it.
@@ -36,28 +36,25 @@ final class Download implements Transfers.Open {
 
     private final BlockingQueue<byte[]> pieces = new ArrayBlockingQueue<>(1);
     private final CompletableFuture<Long> size = new CompletableFuture<>();
-    private final BooleanSupplier isRunning;
+    private final BooleanSupplier isReplicaRunning;
     private final int pieceBytes;
     private volatile boolean isClosed;
     private volatile String failure = "";
     private long takenBytes;
 
-    /**
-     * @param isRunning whether the replica still runs
-     */
-    private Download(BooleanSupplier isRunning, int pieceBytes) {
-        this.isRunning = isRunning;
+    private Download(BooleanSupplier isReplicaRunning, int pieceBytes) {
+        this.isReplicaRunning = isReplicaRunning;
         this.pieceBytes = pieceBytes;
     }
 
     /** Starts a download on one of {@code threads}, and waits until its snapshot is taken. */
     static Download start(
             Supplier<BackendSnapshot> source,
-            BooleanSupplier isRunning,
+            BooleanSupplier isReplicaRunning,
             int pieceBytes,
             Executor threads)
             throws IOException {
-        Download download = new Download(isRunning, pieceBytes);
+        Download download = new Download(isReplicaRunning, pieceBytes);
         threads.execute(() -> download.readSnapshot(source));
         try {
             var _ = download.size.get();
@@ -78,7 +75,7 @@ final class Download implements Transfers.Open {
     private void readSnapshot(Supplier<BackendSnapshot> source) {
         try (BackendSnapshot snapshot = source.get()) {
             size.complete(snapshot.sizeBytes() + SnapshotDigest.CHECKSUM_BYTES);
-            Cutter cutter = new Cutter();
+            PieceCutter cutter = new PieceCutter();
             snapshot.writeTo(cutter);
             cutter.finish();
         } catch (IOException | RuntimeException | Error e) {
@@ -122,7 +119,7 @@ final class Download implements Transfers.Open {
     private void queuePiece(byte[] piece) throws IOException {
         try {
             do {
-                if (isClosed || !isRunning.getAsBoolean()) {
+                if (isClosed || !isReplicaRunning.getAsBoolean()) {
                     throw new IOException(
                             isClosed ? "the download has ended" : "the replica has stopped");
                 }
@@ -133,7 +130,7 @@ final class Download implements Transfers.Open {
     }
 
     /** Cuts the snapshot into pieces, and adds its SHA-256 as the last piece. */
-    private final class Cutter implements WritableByteChannel {
+    private final class PieceCutter implements WritableByteChannel {
         private final MessageDigest digest = SavedSnapshot.sha256();
         private byte[] piece = new byte[pieceBytes];
         private int filled;

@@ -20,26 +20,30 @@ import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Adds the {@link KeyspaceCalls} to the main store's API. The first call creates the service. */
+/**
+ * Adds the {@link KeyspaceCalls} to the main store's API. This class creates the {@link
+ * KeyspaceService} when the first call arrives. At the member's start, it deletes the uploaded
+ * snapshots that an earlier run has left behind.
+ */
 public final class KeyspaceAdmin implements AutoCloseable {
     /** The name of the folder in the data directory that has the keyspaces' files. */
-    static final String KEYSPACES = "keyspaces";
+    static final String KEYSPACES_FOLDER = "keyspaces";
 
     /**
-     * The parts of the member that the service uses. {@code plinth ctl doctor} calls the service
-     * also in clusters without keyspaces, so getting these parts should start no thread.
+     * The parts of the member that the service uses. Getting them should start no thread, because
+     * {@code plinth ctl doctor} calls the service even in clusters without keyspaces.
      *
-     * @param files returns the replicas and their files, which may start the keyspaces. So it is
-     *     only called if keyspaces have files
-     * @param memoryObstacle takes a number of keyspaces, and returns why the member's memory is not
-     *     enough for them; null if it is enough
+     * @param replicas returns the replicas and their files. Calling it may start the keyspaces, so
+     *     it is only called if keyspaces have files
+     * @param whyMemoryIsInsufficient takes a number of keyspaces, and returns why the member's
+     *     memory is not enough for them; null if it is enough
      */
     public record Parts(
             KeyspaceControl control,
             LocalKeyspaces local,
-            Supplier<Replicas> files,
+            Supplier<Replicas> replicas,
             ClientListeners listeners,
-            IntFunction<@Nullable String> memoryObstacle) {}
+            IntFunction<@Nullable String> whyMemoryIsInsufficient) {}
 
     private final ServerConfig config;
     private final Disk disk;
@@ -60,18 +64,18 @@ public final class KeyspaceAdmin implements AutoCloseable {
     }
 
     /** Returns the folder for uploaded snapshots. */
-    static Path uploads(Path dataDir) {
-        return dataDir.resolve(KEYSPACES).resolve(".uploads");
+    static Path uploadsFolder(Path dataDir) {
+        return dataDir.resolve(KEYSPACES_FOLDER).resolve(".uploads");
     }
 
     /**
      * Removes the uploads of an earlier run, and adds the methods.
      *
-     * @param serve the main store's {@code RunningMember::serve}, which admits only root
+     * @param registerMethod the main store's {@code RunningMember::serve}, which admits only root
      */
     public void attach(
             BiConsumer<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
-                    serve) {
+                    registerMethod) {
         removeUploads();
         for (var method :
                 List.of(
@@ -80,17 +84,17 @@ public final class KeyspaceAdmin implements AutoCloseable {
                         KeyspaceCalls.CHANGE,
                         KeyspaceCalls.TRANSFER,
                         KeyspaceCalls.FORWARD)) {
-            serve.accept(method, (request, call) -> serve(method, request, call));
+            registerMethod.accept(method, (request, call) -> serve(method, request, call));
         }
     }
 
     /** Serves {@link KeyspaceCalls#SNAPSHOT}, for {@code RunningMember::serveStream}. */
-    public ServerStreamHandler.Method<StringValue> snapshots() {
+    public ServerStreamHandler.Method<StringValue> snapshotHandler() {
         return (request, _, sender) -> service().sendSnapshot(request, sender);
     }
 
     private void removeUploads() {
-        Path folder = uploads(config.identity().dataDir());
+        Path folder = uploadsFolder(config.identity().dataDir());
         try {
             if (disk.exists(folder)) {
                 for (String name : disk.list(folder)) {

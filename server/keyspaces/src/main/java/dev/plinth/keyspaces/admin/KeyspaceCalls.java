@@ -24,8 +24,8 @@ public final class KeyspaceCalls {
             "the main store has no quorum, so no keyspace can be changed";
 
     /**
-     * Words that the error for a snapshot that does not fit on the disk always contains, so that a
-     * caller can recognize this error.
+     * If a snapshot does not fit on the disk, the error message contains these words. Callers
+     * recognize the error by them.
      */
     public static final String NO_ROOM = "must stay free";
 
@@ -42,7 +42,7 @@ public final class KeyspaceCalls {
     public static final MethodDescriptor<StringValue, StringValue> TRANSFER = method("Transfer");
 
     /**
-     * Takes a {@link Named} keyspace, and streams its snapshot. {@link SnapshotStream#sendOf}
+     * Takes a {@link SnapshotRequest}, and streams the keyspace's snapshot. {@link SnapshotStream}
      * describes the responses.
      */
     public static final MethodDescriptor<StringValue, SnapshotResponse> SNAPSHOT =
@@ -53,7 +53,7 @@ public final class KeyspaceCalls {
                     .setSchemaDescriptor(null)
                     .build();
 
-    /** Takes a {@link Forwarded} call, and returns its response. */
+    /** Takes a {@link ForwardRequest}, and returns the response of the forwarded call. */
     public static final MethodDescriptor<StringValue, StringValue> FORWARD = method("Forward");
 
     /**
@@ -63,10 +63,10 @@ public final class KeyspaceCalls {
      * @param action the method's name, without the service
      * @param request the call's request, in JSON
      */
-    public record Forwarded(String keyspace, String action, String request) {}
+    public record ForwardRequest(String keyspace, String action, String request) {}
 
-    /** A request that only names a keyspace. */
-    public record Named(String keyspace) {}
+    /** Asks for a snapshot of the keyspace with this name. */
+    public record SnapshotRequest(String keyspace) {}
 
     private KeyspaceCalls() {}
 

@@ -21,14 +21,14 @@ import java.util.stream.Collectors;
  */
 record KeyspaceFindings(
         KeyspaceFindings.StrayFiles strayFiles,
-        RetainedFiles keptFiles,
+        RetainedFiles retainedFiles,
         Certificates certificates) {
-    static final String TOPIC = RuleEvaluation.KEYSPACES;
+    static final String TOPIC = RuleEvaluation.KEYSPACES_TOPIC;
 
     private static final int NAMES_MAX = 8;
     private static final double FULL_SHARE = 0.95;
     private static final double NEARLY_FULL_SHARE = 0.8;
-    private static final String STATUS = "See plinth ctl keyspace status NAME.";
+    private static final String SEE_STATUS = "See plinth ctl keyspace status NAME.";
     private static final String MAKE_ROOM =
             "See plinth ctl du --keyspace NAME. Compact and defragment it, or raise its quota with"
                     + " plinth ctl keyspace update NAME --quota.";
@@ -38,22 +38,22 @@ record KeyspaceFindings(
         List<String> ids() throws IOException;
     }
 
-    private enum Kind {
-        TROUBLE(Severity.ERROR, "in trouble", STATUS),
-        LEADERLESS(Severity.ERROR, "without a leader", STATUS),
+    private enum ProblemKind {
+        TROUBLE(Severity.ERROR, "in trouble", SEE_STATUS),
+        LEADERLESS(Severity.ERROR, "without a leader", SEE_STATUS),
         ALARMED(
                 Severity.ERROR,
                 "with an alarm",
                 "See plinth ctl doctor --keyspace NAME. Afterwards, run plinth ctl keyspace disarm NAME."),
         FULL(Severity.ERROR, "at 95 % of the quota", MAKE_ROOM),
         NEARLY_FULL(Severity.WARNING, "at 80 % of the quota", MAKE_ROOM),
-        STARTING(Severity.WARNING, "not serving yet", STATUS);
+        STARTING(Severity.WARNING, "not serving yet", SEE_STATUS);
 
         private final Severity level;
         private final String text;
         private final String remedy;
 
-        Kind(Severity level, String text, String remedy) {
+        ProblemKind(Severity level, String text, String remedy) {
             this.level = level;
             this.text = text;
             this.remedy = remedy;
@@ -65,32 +65,37 @@ record KeyspaceFindings(
      *
      * @param replicas this member's replica of each keyspace in {@code entries}, in the same order
      */
-    List<Diagnosis> of(Catalog catalog, List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {
-        Map<Kind, List<String>> names = new EnumMap<>(Kind.class);
+    List<Diagnosis> collect(
+            Catalog catalog, List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {
+        Map<ProblemKind, List<String>> namesByProblem = new EnumMap<>(ProblemKind.class);
         for (int i = 0; i < entries.size(); i++) {
             ReplicaReport replica = replicas.get(i);
-            for (Kind kind : kinds(entries.get(i), replica)) {
+            for (ProblemKind kind : problemsOf(entries.get(i), replica)) {
                 String detail =
                         switch (kind) {
                             case TROUBLE -> " (" + replica.problems().getFirst() + ")";
                             case ALARMED -> " (" + String.join(", ", replica.alarms()) + ")";
                             default -> "";
                         };
-                names.computeIfAbsent(kind, _ -> new ArrayList<>())
+                namesByProblem
+                        .computeIfAbsent(kind, _ -> new ArrayList<>())
                         .add(entries.get(i).name() + detail);
             }
         }
         List<Diagnosis> findings = new ArrayList<>();
-        names.forEach((kind, all) ->
+        namesByProblem.forEach((kind, all) ->
                 findings.add(
                         Diagnosis.of(
-                                kind.level, TOPIC, kind.text + ": " + some(all), kind.remedy)));
+                                kind.level,
+                                TOPIC,
+                                kind.text + ": " + joinFirstFew(all),
+                                kind.remedy)));
         addFileFindings(catalog, findings);
         if (!entries.isEmpty()) {
-            findings.addAll(certificates.ofPeerPort(entries));
-            if (names.isEmpty()) {
+            findings.addAll(certificates.peerPortFindings(entries));
+            if (namesByProblem.isEmpty()) {
                 findings.add(
-                        Diagnosis.fine(
+                        Diagnosis.ok(
                                 TOPIC,
                                 Amounts.count(entries.size())
                                         + " running, each with a leader; --keyspace NAME examines the history, load and automation of one",
@@ -100,38 +105,39 @@ record KeyspaceFindings(
         return findings;
     }
 
-    private static List<Kind> kinds(KeyspaceEntry entry, ReplicaReport replica) {
-        List<Kind> kinds = new ArrayList<>();
+    private static List<ProblemKind> problemsOf(KeyspaceEntry entry, ReplicaReport replica) {
+        List<ProblemKind> kinds = new ArrayList<>();
         if (!replica.problems().isEmpty()) {
-            kinds.add(Kind.TROUBLE);
+            kinds.add(ProblemKind.TROUBLE);
         } else if (entry.state() == Keyspace.State.CREATING || !replica.isRunning()) {
-            kinds.add(Kind.STARTING);
+            kinds.add(ProblemKind.STARTING);
         } else if (replica.leader().isEmpty()) {
-            kinds.add(Kind.LEADERLESS);
+            kinds.add(ProblemKind.LEADERLESS);
         } else if (replica.role() == Role.STARTING) {
-            kinds.add(Kind.STARTING);
+            kinds.add(ProblemKind.STARTING);
         }
         if (!replica.alarms().isEmpty()) {
-            kinds.add(Kind.ALARMED);
+            kinds.add(ProblemKind.ALARMED);
         }
         double share =
                 replica.quotaBytes() > 0 ? (double) replica.sizeBytes() / replica.quotaBytes() : 0;
         if (share >= NEARLY_FULL_SHARE) {
-            kinds.add(share >= FULL_SHARE ? Kind.FULL : Kind.NEARLY_FULL);
+            kinds.add(share >= FULL_SHARE ? ProblemKind.FULL : ProblemKind.NEARLY_FULL);
         }
         return kinds;
     }
 
     private void addFileFindings(Catalog catalog, List<Diagnosis> findings) {
         try {
-            findings.addAll(keptFiles.findings(catalog));
+            findings.addAll(retainedFiles.findings(catalog));
             List<String> stray = strayFiles.ids();
             if (!stray.isEmpty()) {
                 findings.add(
                         Diagnosis.of(
                                 Severity.WARNING,
                                 TOPIC,
-                                "the catalog does not know the files of these IDs: " + some(stray),
+                                "the catalog does not know the files of these IDs: "
+                                        + joinFirstFew(stray),
                                 "They are in DATA-DIR/keyspaces/NAME.ID, and nothing deletes them. To use"
                                         + " them: plinth ctl keyspace create NAME --port PORT --from FOLDER. Check the"
                                         + " result before you delete the folder."));
@@ -148,7 +154,7 @@ record KeyspaceFindings(
     }
 
     /** Joins the first few names, and says how many more there are. */
-    static String some(List<String> all) {
+    static String joinFirstFew(List<String> all) {
         int more = all.size() - NAMES_MAX;
         return all.stream().limit(NAMES_MAX).map(SafeText::of).collect(Collectors.joining(", "))
                 + (more > 0 ? " and " + more + " more" : "");

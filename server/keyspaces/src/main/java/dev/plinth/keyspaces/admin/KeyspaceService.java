@@ -34,9 +34,9 @@ import java.util.concurrent.locks.LockSupport;
  * and runs these methods on threads that may block.
  */
 final class KeyspaceService implements AutoCloseable {
-    private static final long QUORUM_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long QUORUM_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    private final ServiceContext main;
+    private final ServiceContext mainStore;
     private final KeyspaceAdmin.Parts parts;
     private final Disk disk;
     private final Path dataDir;
@@ -45,8 +45,8 @@ final class KeyspaceService implements AutoCloseable {
     private final ReportBuilder reports;
 
     KeyspaceService(
-            ServerConfig config, Disk disk, ServiceContext main, KeyspaceAdmin.Parts parts) {
-        this.main = main;
+            ServerConfig config, Disk disk, ServiceContext mainStore, KeyspaceAdmin.Parts parts) {
+        this.mainStore = mainStore;
         this.parts = parts;
         this.disk = disk;
         this.dataDir = config.identity().dataDir().toAbsolutePath();
@@ -54,31 +54,34 @@ final class KeyspaceService implements AutoCloseable {
         this.transfers =
                 new Transfers(
                         new ThrottledDisk(
-                                disk, main.measurements().clock(), LockSupport::parkNanos),
+                                disk, mainStore.measurements().clock(), LockSupport::parkNanos),
                         dataDir,
-                        main.measurements().clock(),
-                        main.random(),
+                        mainStore.measurements().clock(),
+                        mainStore.random(),
                         this::scheduleIdleCheck,
-                        main.measurements().log());
+                        mainStore.measurements().log());
         this.reports =
                 new ReportBuilder(
                         parts.local(),
                         parts.listeners(),
-                        main.state().member(),
+                        mainStore.state().member(),
                         certificates,
                         new KeyspaceFindings(
-                                this::strayFiles,
-                                new RetainedFiles(disk, dataDir.resolve(KeyspaceAdmin.KEYSPACES)),
+                                this::idsWithStrayFiles,
+                                new RetainedFiles(
+                                        disk, dataDir.resolve(KeyspaceAdmin.KEYSPACES_FOLDER)),
                                 certificates));
     }
 
+    /** Schedules a task that looks for idle transfers. */
     private void scheduleIdleCheck(Runnable task) {
         var _ =
-                main.threads()
+                mainStore
+                        .threads()
                         .timer()
                         .schedule(
-                                () -> main.threads().background().execute(task),
-                                Transfers.IDLE_NANOS / 4,
+                                () -> mainStore.threads().background().execute(task),
+                                Transfers.IDLE_TIMEOUT_NANOS / 4,
                                 TimeUnit.NANOSECONDS);
     }
 
@@ -86,12 +89,12 @@ final class KeyspaceService implements AutoCloseable {
             throws RefusedException {
         try {
             if (method.equals(KeyspaceCalls.FORWARD)) {
-                forward(decode(request, KeyspaceCalls.Forwarded.class), call);
+                forward(decode(request, KeyspaceCalls.ForwardRequest.class), call);
             } else {
                 InsightCalls.respond(call, run(method, request, call));
             }
         } catch (IOException e) {
-            throw RefusedException.unmapped(String.valueOf(e.getMessage()));
+            throw RefusedException.withUnknownStatus(String.valueOf(e.getMessage()));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             throw RefusedException.of(EtcdError.STOPPED);
@@ -101,10 +104,10 @@ final class KeyspaceService implements AutoCloseable {
     private Object run(MethodDescriptor<?, ?> method, StringValue request, UnaryCall call)
             throws RefusedException, IOException, InterruptedException {
         if (method.equals(KeyspaceCalls.REPORT)) {
-            return reports.of(decode(request, MemberReport.Request.class), call.nanosLeft());
+            return reports.build(decode(request, MemberReport.Request.class), call.nanosLeft());
         }
         if (method.equals(KeyspaceCalls.TRANSFER)) {
-            return transfer(ChunkJson.cut(request));
+            return transfer(ChunkJson.split(request));
         }
         ChangeRequest change = decode(request, ChangeRequest.class);
         if (method.equals(KeyspaceCalls.CHECK)) {
@@ -113,7 +116,7 @@ final class KeyspaceService implements AutoCloseable {
         ChangeRequest.Content content = change.content();
         Upload upload = content == null ? null : transfers.take(content.upload());
         try {
-            return executorFor(change, call).make(upload == null ? null : upload.path());
+            return executorFor(change, call).execute(upload == null ? null : upload.path());
         } finally {
             transfers.discard(upload);
         }
@@ -141,20 +144,24 @@ final class KeyspaceService implements AutoCloseable {
      */
     private ChangeExecutor executorFor(ChangeRequest change, UnaryCall call)
             throws InterruptedException {
-        if (!ReportBuilder.await(ReportBuilder.read(main.state().member()), QUORUM_NANOS)) {
+        if (!ReportBuilder.succeedsWithin(
+                ReportBuilder.startLinearizableRead(mainStore.state().member()),
+                QUORUM_TIMEOUT_NANOS)) {
             throw Status.UNAVAILABLE.withDescription(KeyspaceCalls.NO_QUORUM).asRuntimeException();
         }
         return new ChangeExecutor(
                 parts, certificates, transfers, change, Client.of(call.call()).origin());
     }
 
+    /** Runs one step of the upload or download of a keyspace's snapshot. */
     private Object transfer(ChunkJson request) throws RefusedException, IOException {
         Transfer step = decode(request.document(), Transfer.class);
-        // ChunkJson has cut the data out of the document, unless it contains escapes.
+        // ChunkJson has moved the base64 data out of the JSON document. Only data with JSON escapes
+        // stays in the document.
         String data = request.base64().isEmpty() ? step.data() : request.base64();
         return switch (step.action()) {
             case UPLOAD -> transfers.beginUpload(step.bytes());
-            case DOWNLOAD -> download(Lookup.replica(parts.local(), step.keyspace()));
+            case DOWNLOAD -> download(KeyspaceLookup.replica(parts.local(), step.keyspace()));
             case WRITE_PIECE -> transfers.write(step.id(), step.bytes(), data);
             case READ_PIECE -> transfers.read(step.id(), step.bytes());
             case CANCEL -> {
@@ -168,8 +175,9 @@ final class KeyspaceService implements AutoCloseable {
     private Transfer.Progress download(Replica replica) throws RefusedException, IOException {
         return transfers.beginDownload(
                 () -> replica.services().state().backend().get().snapshot(),
-                /* isRunning= */ () -> replica.equals(parts.local().replica(replica.clusterId())),
-                main.threads().background());
+                /* isReplicaRunning= */ () ->
+                        replica.equals(parts.local().replica(replica.clusterId())),
+                mainStore.threads().background());
     }
 
     /**
@@ -180,61 +188,63 @@ final class KeyspaceService implements AutoCloseable {
             throws RefusedException, InterruptedException {
         String name =
                 Objects.requireNonNullElse(
-                        decode(request, KeyspaceCalls.Named.class).keyspace(), "");
-        ServiceContext keyspace = Lookup.replica(parts.local(), name).services();
+                        decode(request, KeyspaceCalls.SnapshotRequest.class).keyspace(), "");
+        ServiceContext keyspace = KeyspaceLookup.replica(parts.local(), name).services();
         FutureTask<Boolean> sending =
                 new FutureTask<>(() -> {
-                    SnapshotStream.sendOf(keyspace, main, sender);
+                    SnapshotStream.sendKeyspaceSnapshot(keyspace, mainStore, sender);
                     return true;
                 });
         try {
             keyspace.threads().background().execute(sending);
             var _ = sending.get();
         } catch (RejectedExecutionException e) {
-            throw whyNotSent(name, e);
+            throw snapshotFailure(name, e);
         } catch (ExecutionException e) {
-            throw whyNotSent(name, Objects.requireNonNullElse(e.getCause(), e));
+            throw snapshotFailure(name, Objects.requireNonNullElse(e.getCause(), e));
         } finally {
             sending.cancel(true);
         }
     }
 
-    private static RefusedException whyNotSent(String name, Throwable cause) {
+    private static RefusedException snapshotFailure(String name, Throwable cause) {
         boolean hasStopped =
                 cause instanceof InterruptedException
                         || cause instanceof RejectedExecutionException;
-        return RefusedException.unmapped(
+        return RefusedException.withUnknownStatus(
                 "cannot send the snapshot of keyspace %s: %s"
                         .formatted(
                                 name, hasStopped ? "the replica has stopped" : cause.getMessage()));
     }
 
     /** Passes a diagnostic call, such as {@code du}, to this member's replica of a keyspace. */
-    private void forward(KeyspaceCalls.Forwarded forwarded, UnaryCall call)
+    private void forward(KeyspaceCalls.ForwardRequest forwarded, UnaryCall call)
             throws RefusedException {
         String name = Objects.requireNonNullElse(forwarded.keyspace(), "");
         String action = Objects.requireNonNullElse(forwarded.action(), "");
-        for (var added : Lookup.replica(parts.local(), name).addedCalls().entrySet()) {
-            if (action.equals(added.getKey().getBareMethodName())) {
-                added.getValue()
+        for (var extensionCall :
+                KeyspaceLookup.replica(parts.local(), name).extensionCalls().entrySet()) {
+            if (action.equals(extensionCall.getKey().getBareMethodName())) {
+                extensionCall
+                        .getValue()
                         .start(
                                 StringValue.of(Objects.requireNonNullElse(forwarded.request(), "")),
                                 call);
                 return;
             }
         }
-        throw RefusedException.unmapped(
+        throw RefusedException.withUnknownStatus(
                 "keyspace " + name + " does not serve the call " + SafeText.of(action));
     }
 
     /** Returns the cluster IDs that have files on this member, but are not in the catalog. */
-    private List<String> strayFiles() throws IOException {
-        if (!disk.exists(dataDir.resolve(KeyspaceAdmin.KEYSPACES))) {
+    private List<String> idsWithStrayFiles() throws IOException {
+        if (!disk.exists(dataDir.resolve(KeyspaceAdmin.KEYSPACES_FOLDER))) {
             return List.of();
         }
         // The files are listed before the catalog is read, because a new keyspace has its files
         // before it is in the catalog.
-        Set<Long> stored = parts.files().get().stored();
+        Set<Long> stored = parts.replicas().get().storedClusterIds();
         Catalog catalog = parts.local().catalog();
         return stored.stream()
                 .filter(id -> catalog.byClusterId(id) == null)

@@ -19,52 +19,52 @@ import java.util.stream.Stream;
  * the other affected clients in a {@link MainAccess}, and {@link ChangeExecutor} decides about
  * those.
  *
- * @param now the catalog before the change
+ * @param current the catalog before the change
  * @param memberHosts the server names that always lead to the main store
  * @param listeners knows the open connections of this member
  * @param caller the connection of the operator who makes the change
- * @param ownServerNames the TLS server names with which that operator connects. An empty name
+ * @param callerServerNames the TLS server names with which that operator connects. An empty name
  *     stands for a connection without one
  */
 record LockoutRules(
-        Catalog now,
+        Catalog current,
         Set<String> memberHosts,
         ClientListeners listeners,
         Origin caller,
-        List<String> ownServerNames) {
+        List<String> callerServerNames) {
 
     /**
-     * Works out what it means for the main store's clients if a keyspace is created, comes back, or
-     * gets another address. The result includes the caller's names that the main store must list so
-     * that the caller stays in.
+     * Works out how the main store's clients are affected when a keyspace is created, is undeleted,
+     * or gets another address. The result also says which of the caller's names the main store must
+     * list, so that it keeps admitting the caller.
      *
      * @throws RefusedException if the caller would be locked out even so
      */
-    MainAccess ofKeyspace(Keyspace changed) throws RefusedException {
-        Catalog next = now.with(changed);
+    MainAccess assessKeyspaceChange(Keyspace changed) throws RefusedException {
+        Catalog next = current.with(changed);
         Address address = changed.address();
         Address callerNames =
                 namesToList(
-                        ownServerNames.stream()
-                                .map(name -> new ClientListeners.Names(name, caller.certificate()))
+                        callerServerNames.stream()
+                                .map(name -> new ClientListeners.Names(name, caller.commonName()))
                                 .toList(),
                         next);
-        // Do not add the caller's client name if a keyspace lists it. A tenant's certificate must
-        // open the main store only by an explicit command.
+        // Do not add the caller's client name if a keyspace lists it. Only an explicit command may
+        // admit a keyspace's certificate to the main store.
         boolean addsClient =
                 !address.clientNames().isEmpty()
                         && next.keyspaces().stream()
                                 .noneMatch(each ->
-                                        each.address()
-                                                .clientNames()
-                                                .contains(caller.certificate()));
+                                        each.address().clientNames().contains(caller.commonName()));
         Address added =
                 new Address(
                         /* port= */ 0,
                         address.serverNames().isEmpty() ? List.of() : callerNames.serverNames(),
                         addsClient ? callerNames.clientNames() : List.of());
         return assessOrRefuse(
-                next.withMain(MainAccess.union(now.main(), added)), added, /* isOfMain= */ false);
+                next.withMainAddress(MainAccess.union(current.mainAddress(), added)),
+                added,
+                /* changesMainStore= */ false);
     }
 
     /**
@@ -72,40 +72,40 @@ record LockoutRules(
      *
      * @throws RefusedException if the caller would be locked out
      */
-    MainAccess ofMain(Catalog next) throws RefusedException {
-        return assessOrRefuse(next, /* added= */ Address.NONE, /* isOfMain= */ true);
+    MainAccess assessMainStoreChange(Catalog next) throws RefusedException {
+        return assessOrRefuse(next, /* added= */ Address.NONE, /* changesMainStore= */ true);
     }
 
-    private MainAccess assessOrRefuse(Catalog next, Address added, boolean isOfMain)
+    private MainAccess assessOrRefuse(Catalog next, Address added, boolean changesMainStore)
             throws RefusedException {
-        List<ClientListeners.Names> shutOut = listeners.lockedOut(next);
-        for (ClientListeners.Names names : shutOut) {
+        List<ClientListeners.Names> lockedOut = listeners.clientsLockedOutBy(next);
+        for (ClientListeners.Names names : lockedOut) {
             if (isCaller(names)) {
-                throw RefusedException.unmapped(
+                throw RefusedException.withUnknownStatus(
                         "this would lock you out of the main store ("
                                 + MainAccess.text(names)
                                 + "). "
-                                + remedy(names, next, isOfMain));
+                                + remedy(names, next, changesMainStore));
             }
         }
         return new MainAccess(
-                narrows(next, Kind.SERVER) || narrows(next, Kind.CLIENT),
+                narrows(next, NameKind.SERVER) || narrows(next, NameKind.CLIENT),
                 added,
-                shutOut,
-                namesToList(shutOut, next));
+                lockedOut,
+                namesToList(lockedOut, next));
     }
 
     private boolean isCaller(ClientListeners.Names names) {
         // Port 0 means a Unix socket, where the main store admits a client without a certificate.
-        boolean isAlwaysAdmitted = caller.port() == 0 && caller.certificate().isEmpty();
+        boolean isAlwaysAdmitted = caller.port() == 0 && caller.commonName().isEmpty();
         return !isAlwaysAdmitted
-                && names.clientName().equals(caller.certificate())
-                && (ownServerNames.contains(names.serverName())
+                && names.clientName().equals(caller.commonName())
+                && (callerServerNames.contains(names.serverName())
                         || memberHosts.contains(names.serverName()));
     }
 
-    private String remedy(ClientListeners.Names names, Catalog next, boolean isOfMain) {
-        if (names.clientName().isEmpty() && Kind.CLIENT.isStrict(next)) {
+    private String remedy(ClientListeners.Names names, Catalog next, boolean changesMainStore) {
+        if (names.clientName().isEmpty() && NameKind.CLIENT.admitsOnlyListed(next)) {
             return "Once there are client names, it needs a certificate: connect with --cert, or"
                     + " through a unix:// client URL";
         }
@@ -113,7 +113,7 @@ record LockoutRules(
         if (missing.equals(Address.NONE)) {
             return "That name would lead to a keyspace: connect with another one";
         }
-        return isOfMain
+        return changesMainStore
                 ? "Keep your names in its list: " + MainAccess.flags("add", missing)
                 : "That name belongs to a keyspace. Connect with another one, or give it both with:"
                         + " plinth ctl keyspace update main "
@@ -133,47 +133,57 @@ record LockoutRules(
                         .toList();
         return new Address(
                 /* port= */ 0,
-                unlisted(clients.stream().map(ClientListeners.Names::serverName), next, Kind.SERVER)
+                unlisted(
+                                clients.stream().map(ClientListeners.Names::serverName),
+                                next,
+                                NameKind.SERVER)
                         .filter(name -> !memberHosts.contains(name))
                         .filter(name ->
                                 keyspaceAddresses.stream()
                                         .noneMatch(one -> one.serverNames().contains(name)))
                         .toList(),
-                unlisted(clients.stream().map(ClientListeners.Names::clientName), next, Kind.CLIENT)
+                unlisted(
+                                clients.stream().map(ClientListeners.Names::clientName),
+                                next,
+                                NameKind.CLIENT)
                         .filter(name ->
                                 keyspaceAddresses.stream()
-                                        .noneMatch(one -> AddressRules.selects(name, one)))
+                                        .noneMatch(one ->
+                                                AddressRules.isReachedByClientNameAlone(name, one)))
                         .toList());
     }
 
-    private static Stream<String> unlisted(Stream<String> names, Catalog next, Kind kind) {
-        return kind.isStrict(next)
-                ? names.filter(name -> !name.isEmpty() && !kind.ofMain(next).contains(name))
+    private static Stream<String> unlisted(Stream<String> names, Catalog next, NameKind kind) {
+        return kind.admitsOnlyListed(next)
+                ? names.filter(name -> !name.isEmpty() && !kind.listedForMain(next).contains(name))
                         .distinct()
                         .sorted()
                 : Stream.empty();
     }
 
     /** Whether the main store would admit fewer names of this kind than it does now. */
-    private boolean narrows(Catalog next, Kind kind) {
-        return kind.isStrict(next)
-                && (!kind.isStrict(now) || !kind.ofMain(next).containsAll(kind.ofMain(now)));
+    private boolean narrows(Catalog next, NameKind kind) {
+        return kind.admitsOnlyListed(next)
+                && (!kind.admitsOnlyListed(current)
+                        || !kind.listedForMain(next).containsAll(kind.listedForMain(current)));
     }
 
     /** The two kinds of names: TLS server names, and the client names in certificates. */
-    private enum Kind {
+    private enum NameKind {
         SERVER,
         CLIENT;
 
-        List<String> ofMain(Catalog catalog) {
-            return this == SERVER ? catalog.main().serverNames() : catalog.main().clientNames();
+        List<String> listedForMain(Catalog catalog) {
+            return this == SERVER
+                    ? catalog.mainAddress().serverNames()
+                    : catalog.mainAddress().clientNames();
         }
 
         /** Whether the main store admits only the names of this kind that it lists. */
-        boolean isStrict(Catalog catalog) {
+        boolean admitsOnlyListed(Catalog catalog) {
             return this == CLIENT
-                    ? catalog.access().guardsMain()
-                    : !catalog.retired().serverNames().isEmpty()
+                    ? catalog.access().mainAdmitsOnlyListed()
+                    : !catalog.retiredNames().serverNames().isEmpty()
                             || catalog.keyspaces().stream()
                                     .anyMatch(each -> !each.address().serverNames().isEmpty());
         }

@@ -8,16 +8,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a change of a keyspace or of the main store's names means for the main store's clients.
- * {@link LockoutRules} works it out for one member.
+ * How an operator's change affects the access to the main store. The main store admits clients by
+ * their TLS server name and the client name in their certificate. A change of its names, or of a
+ * keyspace, can shut clients out. {@link LockoutRules} works this out for one member.
  *
  * @param narrows whether the main store admits fewer names afterwards, so that clients of other
  *     members may be shut out too
- * @param added the server names and the client name of the operator who makes the change, as far as
- *     the change adds them to the main store's lists
- * @param shutOut other clients that are connected, and could not connect again
- * @param needed the names that the main store would have to list to keep those clients in. Some
- *     clients cannot be kept in that way
+ * @param added the operator's own server names and client name that the change adds to the main
+ *     store's lists, so that the operator keeps access
+ * @param shutOut the other clients that are connected now, but could not reconnect after the change
+ * @param needed the names that the main store would have to list to keep admitting those clients.
+ *     For some clients, no such name exists
  */
 public record MainAccess(
         boolean narrows, Address added, List<ClientListeners.Names> shutOut, Address needed) {
@@ -31,7 +32,7 @@ public record MainAccess(
     private static final int SHOWN_MAX = 20;
 
     /** Combines this result with that of another member. */
-    public MainAccess and(MainAccess other) {
+    public MainAccess merge(MainAccess other) {
         return new MainAccess(
                 narrows || other.narrows,
                 union(added, other.added),
@@ -53,7 +54,7 @@ public record MainAccess(
     /**
      * Returns the error text for a change that would shut clients out, with what to do about it.
      */
-    public String complaint() {
+    public String refusalText() {
         String remedy =
                 needed.equals(Address.NONE)
                         ? "No name of the main store can keep them in. Move them first"
@@ -61,13 +62,13 @@ public record MainAccess(
                                 + flags("add", union(added, needed))
                                 + "\nand try again. Otherwise, move them";
         return "this would shut out clients that are connected to the main store:\n"
-                + clients()
+                + describeShutOutClients()
                 + remedy
                 + ", or repeat this command with --force";
     }
 
     /** Returns a line for each client that is shut out, up to a limit. */
-    public String clients() {
+    public String describeShutOutClients() {
         int more = shutOut.size() - SHOWN_MAX;
         return shutOut.stream()
                         .limit(SHOWN_MAX)
@@ -109,8 +110,8 @@ public record MainAccess(
             return safe;
         }
         // The flag takes a list in CSV, so a comma or a quote also needs CSV's quotes.
-        boolean isList = safe.contains(",") || safe.contains("\"");
-        String field = isList ? '"' + safe.replace("\"", "\"\"") + '"' : safe;
+        boolean needsCsvQuotes = safe.contains(",") || safe.contains("\"");
+        String field = needsCsvQuotes ? '"' + safe.replace("\"", "\"\"") + '"' : safe;
         return "'" + field.replace("'", "'\\''") + "'";
     }
 }

@@ -16,38 +16,41 @@ import org.jspecify.annotations.Nullable;
 /**
  * Implements {@link ClientListeners} with the client ports of a running member.
  *
- * @param frontend returns null until the cluster has had a keyspace
+ * @param frontend returns what routes clients to keyspaces; null until the cluster has had a
+ *     keyspace
  */
 public record MemberListeners(
         RunningMember member,
-        ClientPorts clients,
+        ClientPorts clientPorts,
         LocalKeyspaces local,
         Supplier<@Nullable ClientFrontend> frontend)
         implements ClientListeners {
     @Override
     public boolean hasTls() {
-        return clients.hasTls();
+        return clientPorts.hasTls();
     }
 
     @Override
     public boolean verifiesCertificates() {
-        return clients.verifiesCertificates();
+        return clientPorts.verifiesCertificates();
     }
 
     @Override
-    public @Nullable String portObstacle(int port) {
-        return clients.portObstacle(port);
+    public @Nullable String whyPortIsUnavailable(int port) {
+        return clientPorts.whyPortUnavailable(port);
     }
 
     @Override
-    public @Nullable String portTrouble(int port) {
-        ClientFrontend open = frontend.get();
-        return open == null ? "the member does not serve keyspaces yet" : open.portTrouble(port);
+    public @Nullable String whyPortIsNotOpen(int port) {
+        ClientFrontend currentFrontend = frontend.get();
+        return currentFrontend == null
+                ? "the member does not serve keyspaces yet"
+                : currentFrontend.whyPortIsNotOpen(port);
     }
 
     @Override
-    public List<Names> lockedOut(Catalog next) {
-        return ClientFrontend.lockedOut(member, clients, local, next).stream()
+    public List<Names> clientsLockedOutBy(Catalog next) {
+        return ClientFrontend.clientsLockedOutBy(member, clientPorts, local, next).stream()
                 .map(clientInfo -> new Names(clientInfo.serverName(), clientInfo.clientName()))
                 .distinct()
                 .sorted(Comparator.comparing(Names::clientName).thenComparing(Names::serverName))
@@ -55,20 +58,23 @@ public record MemberListeners(
     }
 
     @Override
-    public boolean isFull(long clusterId) {
-        ClientFrontend open = frontend.get();
-        return open != null && open.isFull(clusterId);
+    public boolean isAtConnectionLimit(long clusterId) {
+        ClientFrontend currentFrontend = frontend.get();
+        return currentFrontend != null && currentFrontend.isAtConnectionLimit(clusterId);
     }
 
     @Override
-    public List<ClientInfo> tenants() {
-        ClientFrontend open = frontend.get();
-        return open == null ? List.of() : open.tenants();
+    public List<ClientInfo> tenantConnections() {
+        ClientFrontend currentFrontend = frontend.get();
+        return currentFrontend == null ? List.of() : currentFrontend.tenantConnections();
     }
 
     @Override
-    public CompletionStage<Void> settled() {
-        ClientFrontend open = frontend.get();
-        return open == null ? CompletableFuture.completedStage(null) : open.settled();
+    public CompletionStage<Void> whenMatchingCatalog() {
+        ClientFrontend currentFrontend = frontend.get();
+        // A review brings the ports and the open connections in line with the catalog.
+        return currentFrontend == null
+                ? CompletableFuture.completedStage(null)
+                : currentFrontend.requestReview();
     }
 }

@@ -38,7 +38,8 @@ public record MemberReport(
     public record Access(boolean mainAdmitsOnlyListed, boolean refusesOlderMembers) {
         static Access of(Catalog catalog) {
             return new Access(
-                    catalog.access().guardsMain(), catalog.policy().refusesOlderMembers());
+                    catalog.access().mainAdmitsOnlyListed(),
+                    catalog.policy().refusesOlderMembers());
         }
     }
 

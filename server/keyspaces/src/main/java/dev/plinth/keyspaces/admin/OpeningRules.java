@@ -8,14 +8,16 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 
 /**
- * Keeps an update from opening a store to more clients than the operator has asked for.
+ * Refuses an update that would let more clients into a store than the operator has asked for.
+ * Stores admit clients by their <i>client names</i>, the common names in their certificates.
  *
- * @param now the catalog before the update
+ * @param current the catalog before the update
  * @param decisions the changes of the access policy that the operator has asked for
  * @param olderMembers describes each member that must be upgraded before the access policy takes
  *     effect
  */
-record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<String> olderMembers) {
+record OpeningRules(
+        Catalog current, List<AccessPolicy.Decision> decisions, List<String> olderMembers) {
     /**
      * Checks a keyspace's new address. A keyspace without client names admits every client that no
      * keyspace lists or has listed. So this refuses to remove the last name, unless the operator
@@ -26,15 +28,15 @@ record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<Str
             return;
         }
         if (!decisions.contains(AccessPolicy.Decision.ADMIT_ALL)) {
-            throw RefusedException.unmapped(
+            throw RefusedException.withUnknownStatus(
                     ("nothing was changed: without client names, keyspace %s would admit every client"
                                     + " that no keyspace lists or has listed. To shut its clients out,"
                                     + " replace their names with --client-name, or delete it. To open"
                                     + " it, repeat this command with --admit all")
                             .formatted(keyspace.name()));
         }
-        if (now.access().isLastGuardOfMain(keyspace)) {
-            throw RefusedException.unmapped(
+        if (current.access().isNeededToKeepMainClosed(keyspace)) {
+            throw RefusedException.withUnknownStatus(
                     "nothing was changed: without this keyspace's client names, a member of release"
                             + " 0.4.0 would open the main store to every client"
                             + (olderMembers.isEmpty()
@@ -46,25 +48,25 @@ record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<Str
     }
 
     /** Returns the catalog after an update of the main store, or refuses the update's decisions. */
-    Catalog ofMain(Address after) throws RefusedException {
-        Catalog next = now.withMain(after);
+    Catalog catalogAfterMainUpdate(Address after) throws RefusedException {
+        Catalog next = current.withMainAddress(after);
         for (AccessPolicy.Decision decision : decisions) {
-            next = next.with(next.access().decide(decision));
+            next = next.with(next.access().policyAfter(decision));
         }
         // The catalog keeps a decision about older members only while client names or server names
         // are in use.
         if (decisions.contains(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS)
-                && !next.access().usesNames()) {
-            throw RefusedException.unmapped(
+                && !next.access().routesByName()) {
+            throw RefusedException.withUnknownStatus(
                     "nothing was changed: older members can only be refused while the main store"
                             + " admits only listed clients, or a keyspace has a server name");
         }
-        // ChangeExecutor would allow older members first, while no names are in use, so that
-        // decision would be lost.
+        // ChangeExecutor applies the decision to allow older members before the rest of the update.
+        // No names would be in use at that point, so the catalog would drop that decision.
         if (decisions.contains(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS)
-                && next.access().usesNames()
-                && !now.access().usesNames()) {
-            throw RefusedException.unmapped(
+                && next.access().routesByName()
+                && !current.access().routesByName()) {
+            throw RefusedException.withUnknownStatus(
                     "nothing was changed: give --admit listed first, and --older-members allow in a"
                             + " second command");
         }

@@ -5,7 +5,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link ChangeRequest} has done, or would do.
+ * The result of a {@link ChangeRequest}. If the request only asks for a check, this is the result
+ * that the change would have.
  *
  * @param member the ID of the member that responds, in hexadecimal
  * @param access what the change means for the main store's clients
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *     main store
  * @param former the keyspace that was deleted, or that a restore has replaced
  * @param formerFiles where this member keeps the files of {@code former}
- * @param isStarting whether an undelete has ended before this member could serve the keyspace
+ * @param isStarting whether the keyspace was undeleted, but this member does not serve it yet
  * @param gains a sentence for each store to which the change has given clients access
  */
 public record Outcome(

@@ -8,8 +8,9 @@ import java.util.List;
  *
  * @param keyspaceId the keyspace's cluster ID
  * @param id the replica's raft ID; empty unless it runs
- * @param leader the member whose replica leads; empty if this one knows none
- * @param isProved whether it has just completed a linearizable read
+ * @param leader the ID of the member whose replica leads; empty if this replica knows no leader
+ * @param isProved whether the replica has just proved that it is up to date, by completing a
+ *     linearizable read
  * @param problems what is wrong on this member, such as a port that is not open
  */
 public record ReplicaReport(

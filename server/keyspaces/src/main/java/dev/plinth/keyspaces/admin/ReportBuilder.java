@@ -28,46 +28,53 @@ import java.util.stream.Collectors;
  * Builds this member's {@link MemberReport}. A report needs no quorum, but it says whether a quorum
  * has confirmed the catalog in it.
  *
- * @param main this member in the main store
+ * @param mainStoreMember this member in the main store
  */
 record ReportBuilder(
         LocalKeyspaces local,
         ClientListeners listeners,
-        LocalMember main,
+        LocalMember mainStoreMember,
         Certificates certificates,
         KeyspaceFindings findings) {
     /** Keyspaces serve without the main store's quorum, so a report does not wait long for it. */
-    private static final long MAIN_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long MAIN_STORE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private static final long PROOF_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+    private static final long REPLICA_READ_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /**
      * Builds the report. Each step that waits gets only a part of the caller's time.
      *
      * @param nanosLeft until the caller's deadline
      */
-    MemberReport of(MemberReport.Request request, long nanosLeft) throws InterruptedException {
+    MemberReport build(MemberReport.Request request, long nanosLeft) throws InterruptedException {
         Detail detail = request.detail();
         boolean isCurrent =
-                detail != Detail.FINDINGS && await(read(main), Math.min(MAIN_NANOS, nanosLeft / 4));
-        List<KeyspaceEntry> entries = Lookup.entries(local.catalog(), request.keyspace());
+                detail != Detail.FINDINGS
+                        && succeedsWithin(
+                                startLinearizableRead(mainStoreMember),
+                                Math.min(MAIN_STORE_TIMEOUT_NANOS, nanosLeft / 4));
+        List<KeyspaceEntry> entries = KeyspaceLookup.entries(local.catalog(), request.keyspace());
         List<KeyspaceEntry> live = entries.stream().filter(entry -> !entry.isDeleted()).toList();
-        Set<Replica> proved =
+        // The level PROOF asks each replica to prove with a read that it works.
+        Set<Replica> readable =
                 detail == Detail.PROOF
-                        ? tryLinearizableReads(live, Math.min(PROOF_NANOS_MAX, nanosLeft / 2))
+                        ? tryLinearizableReads(
+                                live, Math.min(REPLICA_READ_TIMEOUT_NANOS, nanosLeft / 2))
                         : Set.of();
         List<ReplicaReport> replicas =
-                detail == Detail.CATALOG ? List.of() : replicas(live, proved, nanosLeft / 8);
+                detail == Detail.CATALOG
+                        ? List.of()
+                        : replicaReports(live, readable, nanosLeft / 8);
         return detail == Detail.FINDINGS
                 ? report(
                         false,
                         List.of(),
                         List.of(),
-                        withAccess(findings.of(local.catalog(), live, replicas)))
+                        withAccessFindings(findings.collect(local.catalog(), live, replicas)))
                 : report(isCurrent, entries, replicas, List.of());
     }
 
-    private List<Diagnosis> withAccess(List<Diagnosis> others) {
+    private List<Diagnosis> withAccessFindings(List<Diagnosis> others) {
         List<Diagnosis> all = new ArrayList<>(others);
         all.addAll(
                 new AccessFindings(
@@ -94,7 +101,7 @@ record ReportBuilder(
                                         member.clientUrls(),
                                         member.isLearner()))
                         .toList(),
-                local.catalog().main(),
+                local.catalog().mainAddress(),
                 MemberReport.Access.of(local.catalog()),
                 entries,
                 replicas,
@@ -102,7 +109,7 @@ record ReportBuilder(
     }
 
     /** Starts a linearizable read, which completes with whether it has succeeded. */
-    static CompletableFuture<Boolean> read(LocalMember member) {
+    static CompletableFuture<Boolean> startLinearizableRead(LocalMember member) {
         CompletableFuture<Boolean> result = new CompletableFuture<>();
         member.readBarrier(
                 BarrierCallback.of(() -> result.complete(true), _ -> result.complete(false)));
@@ -110,7 +117,7 @@ record ReportBuilder(
     }
 
     /** Waits for a result, and returns false if it fails or does not come in time. */
-    static boolean await(CompletableFuture<Boolean> result, long nanos)
+    static boolean succeedsWithin(CompletableFuture<Boolean> result, long nanos)
             throws InterruptedException {
         try {
             return result.get(nanos, TimeUnit.NANOSECONDS);
@@ -120,71 +127,74 @@ record ReportBuilder(
     }
 
     /** Lets all replicas read at the same time, and returns those that have succeeded. */
-    private Set<Replica> tryLinearizableReads(List<KeyspaceEntry> entries, long nanos)
+    private Set<Replica> tryLinearizableReads(List<KeyspaceEntry> entries, long timeoutNanos)
             throws InterruptedException {
         Map<Replica, CompletableFuture<Boolean>> reads = new HashMap<>();
         for (KeyspaceEntry entry : entries) {
             Replica replica = local.replica(MemberIds.parse(entry.id()));
             if (replica != null && replica.isAnnounced()) {
-                reads.put(replica, read(replica.services().state().member()));
+                reads.put(replica, startLinearizableRead(replica.services().state().member()));
             }
         }
         var _ =
-                await(
+                succeedsWithin(
                         CompletableFuture.allOf(reads.values().toArray(CompletableFuture<?>[]::new))
                                 .thenApply(_ -> true),
-                        nanos);
+                        timeoutNanos);
         return reads.entrySet().stream()
                 .filter(read -> read.getValue().getNow(false))
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toSet());
     }
 
-    private List<ReplicaReport> replicas(
-            List<KeyspaceEntry> entries, Set<Replica> proved, long nanos)
+    private List<ReplicaReport> replicaReports(
+            List<KeyspaceEntry> entries, Set<Replica> readable, long timeoutNanos)
             throws InterruptedException {
-        // The port of a keyspace that was changed just now may not have been tried yet.
+        // If a keyspace has just changed, the member may not have tried to open its port yet.
         var _ =
-                await(
-                        listeners.settled().thenApply(_ -> true).toCompletableFuture(),
-                        Math.min(MAIN_NANOS, nanos));
-        Predicate<String> isCertified = certificates.servedNames();
-        return entries.stream().map(entry -> replica(entry, proved, isCertified)).toList();
+                succeedsWithin(
+                        listeners.whenMatchingCatalog().thenApply(_ -> true).toCompletableFuture(),
+                        Math.min(MAIN_STORE_TIMEOUT_NANOS, timeoutNanos));
+        Predicate<String> certificateCovers = certificates.serverNameMatcher();
+        return entries.stream()
+                .map(entry -> replicaReport(entry, readable, certificateCovers))
+                .toList();
     }
 
-    private ReplicaReport replica(
-            KeyspaceEntry entry, Set<Replica> proved, Predicate<String> isCertified) {
+    private ReplicaReport replicaReport(
+            KeyspaceEntry entry, Set<Replica> readable, Predicate<String> certificateCovers) {
         long id = MemberIds.parse(entry.id());
         Replica replica = local.replica(id);
         if (replica == null) {
-            String trouble = local.trouble(id);
+            String trouble = local.whyNotServing(id);
             return trouble == null
-                    ? reportOfAbsent(entry, Role.STARTING, List.of())
-                    : reportOfAbsent(entry, Role.STOPPED, List.of(trouble));
+                    ? reportOfNotRunning(entry, Role.STARTING, List.of())
+                    : reportOfNotRunning(entry, Role.STOPPED, List.of(trouble));
         }
-        Replica.End end = replica.end();
-        if (end != null) {
-            return reportOfAbsent(entry, Role.STOPPED, List.of(end.reason()));
+        Replica.StopReason stopReason = replica.stopReason();
+        if (stopReason != null) {
+            return reportOfNotRunning(entry, Role.STOPPED, List.of(stopReason.reason()));
         }
         try {
             return reportOfRunning(
                     entry,
                     replica,
-                    proved.contains(replica),
-                    problems(entry, replica, isCertified));
+                    readable.contains(replica),
+                    problems(entry, replica, certificateCovers));
         } catch (RuntimeException e) {
-            // It may have been closed just now. That must not hide the other keyspaces.
-            return reportOfAbsent(entry, Role.STOPPED, List.of("its state is unreadable: " + e));
+            // The replica may have been closed just now. That must not hide the other keyspaces.
+            return reportOfNotRunning(
+                    entry, Role.STOPPED, List.of("its state is unreadable: " + e));
         }
     }
 
-    private static ReplicaReport reportOfAbsent(
+    private static ReplicaReport reportOfNotRunning(
             KeyspaceEntry entry, Role role, List<String> problems) {
         return new ReplicaReport(entry.id(), "", role, "", 0, 0, 0, false, List.of(), problems);
     }
 
     private ReplicaReport reportOfRunning(
-            KeyspaceEntry entry, Replica replica, boolean isProved, List<String> problems) {
+            KeyspaceEntry entry, Replica replica, boolean hasReadSucceeded, List<String> problems) {
         MemberState state = replica.services().state();
         LocalMember member = state.member();
         long leader = member.leaderId();
@@ -197,14 +207,14 @@ record ReportBuilder(
                                 ? Role.LEARNER
                                 : replica.isAnnounced() ? Role.FOLLOWER : Role.STARTING,
                 local.members().members().keySet().stream()
-                        .filter(id -> leader != 0 && ReplicaIds.isOn(leader, id))
+                        .filter(id -> leader != 0 && ReplicaIds.isOnMember(leader, id))
                         .map(MemberIds::text)
                         .findFirst()
                         .orElse(""),
                 state.store().currentRevision(),
                 state.backend().get().sizeBytes(),
                 state.quota().limitBytes(),
-                isProved,
+                hasReadSucceeded,
                 state.alarms().active().stream()
                         .map(alarm -> alarm.getAlarm().name())
                         .distinct()
@@ -213,25 +223,28 @@ record ReportBuilder(
     }
 
     private List<String> problems(
-            KeyspaceEntry entry, Replica replica, Predicate<String> isCertified) {
+            KeyspaceEntry entry, Replica replica, Predicate<String> certificateCovers) {
         List<String> problems = new ArrayList<>();
-        List<KeyspaceObstacles.Found> found = new ArrayList<>();
+        List<KeyspaceObstacles.FoundObstacle> found = new ArrayList<>();
         if (entry.state() == Keyspace.State.ACTIVE) {
             found.addAll(
-                    new KeyspaceObstacles(local, listeners::portTrouble, listeners::isFull)
+                    new KeyspaceObstacles(
+                                    local,
+                                    listeners::whyPortIsNotOpen,
+                                    listeners::isAtConnectionLimit)
                             .atFrontend(replica.clusterId(), entry.address()));
         }
-        found.addAll(KeyspaceObstacles.of(replica));
+        found.addAll(KeyspaceObstacles.inReplica(replica));
         found.stream()
-                .map(KeyspaceObstacles.Found::text)
+                .map(KeyspaceObstacles.FoundObstacle::text)
                 .filter(text -> !text.isEmpty())
                 .forEach(problems::add);
-        String delay = replica.endDelay();
+        String delay = replica.describeStopDelay();
         if (delay != null) {
             problems.add(delay);
         }
         for (String name : entry.address().serverNames()) {
-            if (!isCertified.test(name)) {
+            if (!certificateCovers.test(name)) {
                 problems.add("--cert-file is not valid for the server name " + name);
             }
         }

@@ -23,11 +23,11 @@ public final class SnapshotDigest {
     public void add(byte[] piece) {
         long bodyBytes = totalBytes - CHECKSUM_BYTES;
         // The piece may end with part of the checksum, which is kept instead of hashed.
-        int body = Math.clamp(bodyBytes - seenBytes, 0, piece.length);
-        digest.update(piece, 0, body);
-        if (body < piece.length) {
-            int offset = (int) (seenBytes + body - bodyBytes);
-            System.arraycopy(piece, body, checksum, offset, piece.length - body);
+        int bytesToHash = Math.clamp(bodyBytes - seenBytes, 0, piece.length);
+        digest.update(piece, 0, bytesToHash);
+        if (bytesToHash < piece.length) {
+            int offset = (int) (seenBytes + bytesToHash - bodyBytes);
+            System.arraycopy(piece, bytesToHash, checksum, offset, piece.length - bytesToHash);
         }
         seenBytes += piece.length;
     }

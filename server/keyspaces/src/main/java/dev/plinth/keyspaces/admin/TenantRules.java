@@ -14,32 +14,33 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Keeps a change from taking connected clients away from their keyspace. Listing a client name in
- * one store changes where its certificate leads in all of them. A client that is led to another
- * store gets no error, and finds its keys gone.
+ * Keeps a change from taking connected clients (<i>tenants</i>) away from their keyspace. Clients
+ * are also routed by the name in their certificate, so listing that name for one store can affect
+ * the clients of any other. A client that is routed to another store gets no error, and finds its
+ * keys gone.
  *
- * @param now the catalog before the change
+ * @param current the catalog before the change
  * @param memberUrls the client URLs of the members, whose hosts lead to the main store
- * @param tenants the open connections of all keyspaces on this member
+ * @param tenantConnections the open connections of all keyspaces on this member
  */
-record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenants) {
+record TenantRules(Catalog current, List<String> memberUrls, List<ClientInfo> tenantConnections) {
     private static final int SHOWN_MAX = 20;
 
-    /** Checks a keyspace that is new, comes back, or gets another address. */
+    /** Checks a keyspace that is new, is undeleted, or gets another address. */
     void checkKeyspace(Keyspace changed) throws RefusedException {
-        check(now.with(changed), changed.name());
+        check(current.with(changed), changed.name());
     }
 
     void checkMain(Address after) throws RefusedException {
-        check(now.withMain(after), Catalog.MAIN);
+        check(current.withMainAddress(after), Catalog.MAIN);
     }
 
     private void check(Catalog next, String changedName) throws RefusedException {
-        RoutingRules before = new RoutingRules(now, memberUrls);
+        RoutingRules before = new RoutingRules(current, memberUrls);
         RoutingRules after = new RoutingRules(next, memberUrls);
         Set<String> moves = new TreeSet<>();
-        for (ClientInfo clientInfo : tenants) {
-            if (!(before.choose(clientInfo) instanceof RoutingDecision.To(Keyspace from))) {
+        for (ClientInfo clientInfo : tenantConnections) {
+            if (!(before.choose(clientInfo) instanceof RoutingDecision.ToKeyspace(Keyspace from))) {
                 continue;
             }
             RoutingDecision to = after.choose(clientInfo);
@@ -47,7 +48,7 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
             // but not to move them to another keyspace or to make their choice ambiguous.
             boolean isIntended =
                     from.name().equals(changedName)
-                            && !(to instanceof RoutingDecision.To(Keyspace other)
+                            && !(to instanceof RoutingDecision.ToKeyspace(Keyspace other)
                                     && other.state() != Keyspace.State.DELETED)
                             && !to.equals(new RoutingDecision.Refused(Refusal.AMBIGUOUS));
             if (!isIntended && !storeName(to).equals(from.name())) {
@@ -63,7 +64,7 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
             }
         }
         if (!moves.isEmpty()) {
-            throw RefusedException.unmapped(
+            throw RefusedException.withUnknownStatus(
                     "this would take connected clients away from their keyspace:\n"
                             + moves.stream().limit(SHOWN_MAX).collect(Collectors.joining())
                             + "First let them use its port or server name, and list their client"
@@ -74,7 +75,7 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
     private static String storeName(RoutingDecision choice) {
         return switch (choice) {
             case RoutingDecision.Main _ -> Catalog.MAIN;
-            case RoutingDecision.To(Keyspace keyspace) -> keyspace.name();
+            case RoutingDecision.ToKeyspace(Keyspace keyspace) -> keyspace.name();
             case RoutingDecision.Refused _ -> "no store";
         };
     }

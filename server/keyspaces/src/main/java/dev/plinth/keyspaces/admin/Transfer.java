@@ -24,7 +24,7 @@ public record Transfer(Action action, String keyspace, String id, long bytes, St
     /**
      * The response to a step.
      *
-     * @param pieceBytes the size of the largest piece
+     * @param pieceBytes the largest size that a piece may have
      * @param data the piece that was read, in Base64
      */
     public record Progress(String id, long totalBytes, int pieceBytes, String data) {}

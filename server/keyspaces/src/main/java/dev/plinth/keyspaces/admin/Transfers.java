@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Transfers implements AutoCloseable {
     static final int OPEN_MAX = 8;
-    static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
+    static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     /**
      * The least disk space that an upload leaves free for the logs and databases of the other
@@ -39,43 +39,47 @@ final class Transfers implements AutoCloseable {
     static final long RESERVE_BYTES = 256L << 20;
 
     /**
-     * The size of a piece. In Base64, it fits into a message whatever {@code --max-request-bytes}
-     * says.
+     * Snapshots are transferred in pieces of this size. Even in Base64, a piece fits into a message
+     * whatever {@code --max-request-bytes} says.
      */
     static final int PIECE_BYTES = 256 << 10;
 
     private static final int FOLDER_MODE = 0700;
 
     /** An upload or a download. */
-    interface Open extends AutoCloseable {
+    interface OpenTransfer extends AutoCloseable {
         long totalBytes();
 
         @Override
         void close() throws IOException;
     }
 
-    /** A transfer, and the time of its last use. */
-    private record Used(Open transfer, long nanos) {}
+    private record TrackedTransfer(OpenTransfer transfer, long lastUseNanos) {}
 
     private final Disk disk;
     private final Path dataDir;
     private final Clock clock;
     private final RandomGenerator random;
-    private final Executor later;
+    private final Executor delayedExecutor;
     private final Log log;
-    private final Map<String, Used> open = new HashMap<>();
+    private final Map<String, TrackedTransfer> openTransfers = new HashMap<>();
     private boolean isIdleCheckScheduled;
 
     /**
-     * @param later runs a task after a fraction of {@link #IDLE_NANOS}
+     * @param delayedExecutor runs a task after a fraction of {@link #IDLE_TIMEOUT_NANOS}
      */
     Transfers(
-            Disk disk, Path dataDir, Clock clock, RandomGenerator random, Executor later, Log log) {
+            Disk disk,
+            Path dataDir,
+            Clock clock,
+            RandomGenerator random,
+            Executor delayedExecutor,
+            Log log) {
         this.disk = disk;
         this.dataDir = dataDir;
         this.clock = clock;
         this.random = random;
-        this.later = later;
+        this.delayedExecutor = delayedExecutor;
         this.log = log;
     }
 
@@ -84,21 +88,21 @@ final class Transfers implements AutoCloseable {
      * uploads will need.
      */
     synchronized void requireRoom(long bytes) throws IOException, RefusedException {
-        long promised = 0;
-        for (Used used : open.values()) {
-            if (used.transfer() instanceof Upload upload) {
+        long pendingUploadBytes = 0;
+        for (TrackedTransfer tracked : openTransfers.values()) {
+            if (tracked.transfer() instanceof Upload upload) {
                 // An upload still needs the rest of its file, and a second copy as the new
                 // replica's database.
-                promised += upload.missingBytes() + upload.totalBytes();
+                pendingUploadBytes += upload.missingBytes() + upload.totalBytes();
             }
         }
-        Path keyspaces = dataDir.resolve(KeyspaceAdmin.KEYSPACES);
+        Path keyspaces = dataDir.resolve(KeyspaceAdmin.KEYSPACES_FOLDER);
         Path place = disk.exists(keyspaces) ? keyspaces : dataDir;
         FileSystemStatus status = disk.fileSystem(place);
-        long free = Math.max(0, status.availableBytes() - promised);
-        long reserve = Math.max(RESERVE_BYTES, DiskReserve.bytesOf(status));
+        long free = Math.max(0, status.availableBytes() - pendingUploadBytes);
+        long reserve = Math.max(RESERVE_BYTES, DiskReserve.reserveBytes(status));
         if (free - reserve < bytes) {
-            throw RefusedException.unmapped(
+            throw RefusedException.withUnknownStatus(
                     "the snapshot needs %s in %s, and %s %s, but only %s are"
                             .formatted(
                                     Amounts.bytes((double) bytes),
@@ -111,13 +115,14 @@ final class Transfers implements AutoCloseable {
 
     synchronized Transfer.Progress beginUpload(long bytes) throws IOException, RefusedException {
         if (!SavedSnapshot.hasChecksum(bytes) || bytes > Long.MAX_VALUE / 2) {
-            throw RefusedException.unmapped("no snapshot with a checksum has " + bytes + " bytes");
+            throw RefusedException.withUnknownStatus(
+                    "no snapshot with a checksum has " + bytes + " bytes");
         }
         requireFreeSlot();
         // The new replica's database is a second copy.
         requireRoom(2 * bytes);
-        Path folder = KeyspaceAdmin.uploads(dataDir);
-        for (Path each : List.of(dataDir.resolve(KeyspaceAdmin.KEYSPACES), folder)) {
+        Path folder = KeyspaceAdmin.uploadsFolder(dataDir);
+        for (Path each : List.of(dataDir.resolve(KeyspaceAdmin.KEYSPACES_FOLDER), folder)) {
             if (!disk.exists(each)) {
                 disk.createDirectory(each, FOLDER_MODE);
                 // The folder "keyspaces" must be durable, because replicas may later put their
@@ -132,18 +137,18 @@ final class Transfers implements AutoCloseable {
     /**
      * Takes a snapshot, and returns the ID with which the caller reads its pieces.
      *
-     * @param isRunning whether the replica still runs
+     * @param isReplicaRunning whether the replica still runs
      */
     synchronized Transfer.Progress beginDownload(
-            Supplier<BackendSnapshot> source, BooleanSupplier isRunning, Executor threads)
+            Supplier<BackendSnapshot> source, BooleanSupplier isReplicaRunning, Executor threads)
             throws IOException, RefusedException {
         requireFreeSlot();
-        return add(newId(), Download.start(source, isRunning, PIECE_BYTES, threads));
+        return add(newId(), Download.start(source, isReplicaRunning, PIECE_BYTES, threads));
     }
 
     private void requireFreeSlot() throws RefusedException {
-        if (open.size() >= OPEN_MAX) {
-            throw RefusedException.unmapped(
+        if (openTransfers.size() >= OPEN_MAX) {
+            throw RefusedException.withUnknownStatus(
                     "this member already transfers " + OPEN_MAX + " snapshots; try again later");
         }
     }
@@ -152,11 +157,11 @@ final class Transfers implements AutoCloseable {
         return Long.toHexString(random.nextLong());
     }
 
-    private Transfer.Progress add(String id, Open transfer) {
-        open.put(id, new Used(transfer, clock.monotonicNanos()));
+    private Transfer.Progress add(String id, OpenTransfer transfer) {
+        openTransfers.put(id, new TrackedTransfer(transfer, clock.monotonicNanos()));
         if (!isIdleCheckScheduled) {
             isIdleCheckScheduled = true;
-            later.execute(this::endIdleTransfers);
+            delayedExecutor.execute(this::endIdleTransfers);
         }
         return new Transfer.Progress(id, transfer.totalBytes(), PIECE_BYTES, /* data= */ "");
     }
@@ -183,7 +188,7 @@ final class Transfers implements AutoCloseable {
         try {
             byte[] piece = download.read(offset);
             continues = offset + piece.length < download.totalBytes();
-            return ChunkJson.paste(
+            return ChunkJson.encodeWithData(
                     new Transfer.Progress(id, download.totalBytes(), PIECE_BYTES, /* data= */ ""),
                     ChunkJson.base64Of(piece));
         } finally {
@@ -198,32 +203,32 @@ final class Transfers implements AutoCloseable {
         Upload upload = findAndMarkUsed(id, Upload.class);
         if (!upload.isVerified()) {
             end(id);
-            throw RefusedException.unmapped("the upload is not complete");
+            throw RefusedException.withUnknownStatus("the upload is not complete");
         }
-        open.remove(id);
+        openTransfers.remove(id);
         return upload;
     }
 
-    private synchronized <T extends Open> T findAndMarkUsed(String id, Class<T> kind)
+    private synchronized <T extends OpenTransfer> T findAndMarkUsed(String id, Class<T> kind)
             throws RefusedException {
-        Used used = open.get(id);
-        if (used == null || !kind.isInstance(used.transfer())) {
-            throw RefusedException.unmapped(
+        TrackedTransfer tracked = openTransfers.get(id);
+        if (tracked == null || !kind.isInstance(tracked.transfer())) {
+            throw RefusedException.withUnknownStatus(
                     "this member does not know the transfer. It was idle for a minute, the member has"
                             + " restarted, or a load balancer has chosen another member");
         }
-        open.put(id, new Used(used.transfer(), clock.monotonicNanos()));
-        return kind.cast(used.transfer());
+        openTransfers.put(id, new TrackedTransfer(tracked.transfer(), clock.monotonicNanos()));
+        return kind.cast(tracked.transfer());
     }
 
     /** Closes a transfer and forgets it, unless it has ended already. */
     synchronized void end(String id) {
-        Used used = open.remove(id);
-        discard(used == null ? null : used.transfer());
+        TrackedTransfer tracked = openTransfers.remove(id);
+        discard(tracked == null ? null : tracked.transfer());
     }
 
     /** Closes a transfer, if there is one. A failure is only logged. */
-    void discard(@Nullable Open transfer) {
+    void discard(@Nullable OpenTransfer transfer) {
         try {
             if (transfer != null) {
                 transfer.close();
@@ -235,20 +240,20 @@ final class Transfers implements AutoCloseable {
 
     private synchronized void endIdleTransfers() {
         long now = clock.monotonicNanos();
-        Map.copyOf(open)
-                .forEach((id, used) -> {
-                    if (now - used.nanos() >= IDLE_NANOS) {
+        Map.copyOf(openTransfers)
+                .forEach((id, tracked) -> {
+                    if (now - tracked.lastUseNanos() >= IDLE_TIMEOUT_NANOS) {
                         end(id);
                     }
                 });
-        isIdleCheckScheduled = !open.isEmpty();
+        isIdleCheckScheduled = !openTransfers.isEmpty();
         if (isIdleCheckScheduled) {
-            later.execute(this::endIdleTransfers);
+            delayedExecutor.execute(this::endIdleTransfers);
         }
     }
 
     @Override
     public synchronized void close() {
-        List.copyOf(open.keySet()).forEach(this::end);
+        List.copyOf(openTransfers.keySet()).forEach(this::end);
     }
 }

@@ -12,7 +12,7 @@ import java.nio.file.Path;
  * An operator's upload of a snapshot, which goes into a temporary file. Closing it deletes the
  * file. Thread-safe.
  */
-final class Upload implements Transfers.Open {
+final class Upload implements Transfers.OpenTransfer {
     private static final int MODE = 0600;
 
     private final Disk disk;
@@ -41,8 +41,8 @@ final class Upload implements Transfers.Open {
     }
 
     /**
-     * Returns the number of bytes that have yet to arrive. It takes no lock, because a {@link
-     * #write} may hold that for long while the disk syncs or is throttled.
+     * Returns the number of bytes that have yet to arrive. It is not synchronized, because {@link
+     * #write} may hold the lock for a long time while the disk syncs or is throttled.
      */
     long missingBytes() {
         return missingBytes;

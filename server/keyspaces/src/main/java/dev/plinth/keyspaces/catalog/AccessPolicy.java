@@ -2,21 +2,23 @@ package dev.plinth.keyspaces.catalog;
 
 /**
  * The cluster's two decisions about access: which clients the main store admits, and whether older
- * programs may be members. A client name is the common name in a client's certificate, and a tenant
- * is a client of a keyspace. The catalog stores the decisions, so that no restriction ends merely
- * because the keyspace that caused it is gone.
+ * programs (etcd, and Plinth up to 0.4.0) may be members. The catalog stores the decisions, so a
+ * restriction stays even after the keyspace that caused it is gone.
  *
- * <p>Release 0.4.0 ignores the policy, and would drop it when it writes the main store's names,
- * which are in the same row. So the policy takes effect only once all members run a later release,
- * and from then on it keeps older members out.
+ * <p>A client name is the common name in a client's certificate. A tenant is a client of a
+ * keyspace.
+ *
+ * <p>The policy shares a row of the catalog with the main store's names. Release 0.4.0 ignores the
+ * policy, and would drop it when it writes that row. So the policy takes effect only once all
+ * members run a later release, and from then on it keeps older members out.
  */
-public record AccessPolicy(Main main, OlderMembers olderMembers) {
+public record AccessPolicy(MainStoreAccess main, OlderMembers olderMembers) {
     /** The policy of a new cluster, and of every catalog that release 0.4.0 has stored. */
     public static final AccessPolicy NONE =
-            new AccessPolicy(Main.UNDECIDED, OlderMembers.UNDECIDED);
+            new AccessPolicy(MainStoreAccess.UNDECIDED, OlderMembers.UNDECIDED);
 
     /** Which clients the main store admits. The ordinals are stored, so keep the order. */
-    public enum Main {
+    public enum MainStoreAccess {
         /**
          * Works like {@code LISTED} while any keyspace has client names, even a deleted one, and
          * otherwise like {@code ALL}.
@@ -61,8 +63,8 @@ public record AccessPolicy(Main main, OlderMembers olderMembers) {
 
     public AccessPolicy after(Decision decision) {
         return switch (decision) {
-            case ADMIT_LISTED -> new AccessPolicy(Main.LISTED, olderMembers);
-            case ADMIT_ALL -> new AccessPolicy(Main.ALL, olderMembers);
+            case ADMIT_LISTED -> new AccessPolicy(MainStoreAccess.LISTED, olderMembers);
+            case ADMIT_ALL -> new AccessPolicy(MainStoreAccess.ALL, olderMembers);
             case REFUSE_OLDER_MEMBERS -> new AccessPolicy(main, OlderMembers.REFUSED);
             case ALLOW_OLDER_MEMBERS -> new AccessPolicy(main, OlderMembers.ALLOWED);
         };

@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.catalog;
 import static dev.plinth.keyspaces.catalog.NameRules.quoted;
 import static dev.plinth.keyspaces.catalog.NameRules.refused;
 
-import dev.plinth.keyspaces.catalog.AccessPolicy.Main;
+import dev.plinth.keyspaces.catalog.AccessPolicy.MainStoreAccess;
 import dev.plinth.keyspaces.catalog.AccessPolicy.OlderMembers;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.server.state.result.RefusedException;
@@ -16,11 +16,13 @@ import java.util.stream.Stream;
  * and records must stay, so that no restriction ends without an operator's command.
  *
  * <p>A keyspace is <i>live</i> if it is not deleted, and <i>expired</i> if it is deleted for good.
- * <i>Older members</i> run etcd, or Plinth up to 0.4.0, and ignore the {@link AccessPolicy}.
+ * <i>Older members</i> run etcd, or Plinth up to 0.4.0, and ignore the {@link AccessPolicy}. A
+ * <i>client name</i> is the common name in a client's certificate, and a <i>server name</i> is the
+ * name that a client asks for in its TLS handshake.
  */
 public record AccessRules(Catalog catalog) {
     /** Whether the main store admits only the client names that it lists. */
-    public boolean guardsMain() {
+    public boolean mainAdmitsOnlyListed() {
         return switch (catalog.policy().main()) {
             case LISTED -> true;
             case UNDECIDED -> catalog.keyspaces().stream().anyMatch(AccessRules::hasClientNames);
@@ -32,24 +34,29 @@ public record AccessRules(Catalog catalog) {
      * Whether client names or server names decide which store a client gets. A member that ignores
      * names would then give the main store to the clients of keyspaces.
      */
-    public boolean usesNames() {
-        return guardsMain() || live().anyMatch(each -> !each.address().serverNames().isEmpty());
-    }
-
-    /** Whether older members are to be refused as soon as the cluster is known to have none. */
-    public boolean awaitsUpgrade() {
-        return catalog.policy().olderMembers() == OlderMembers.UNDECIDED && usesNames();
+    public boolean routesByName() {
+        return mainAdmitsOnlyListed()
+                || live().anyMatch(each -> !each.address().serverNames().isEmpty());
     }
 
     /**
-     * Whether the main store would open to all clients without this keyspace's client names,
-     * because older members may still exist. The client names of other keyspaces prevent that,
-     * unless these have expired: their records may be removed at any time.
+     * Whether the cluster needs to refuse older members, but is still waiting until it is known to
+     * have none.
      */
-    public boolean isLastGuardOfMain(Keyspace keyspace) {
+    public boolean awaitsUpgrade() {
+        return catalog.policy().olderMembers() == OlderMembers.UNDECIDED && routesByName();
+    }
+
+    /**
+     * Whether only this keyspace's client names keep the main store closed to unlisted clients.
+     * This can be so while older members may exist, because the stored policy is not in force yet.
+     * Expired keyspaces do not count as keeping it closed, because their records may be removed at
+     * any time.
+     */
+    public boolean isNeededToKeepMainClosed(Keyspace keyspace) {
         return hasClientNames(keyspace)
                 && awaitsUpgrade()
-                && guardsMain()
+                && mainAdmitsOnlyListed()
                 && catalog.keyspaces().stream()
                         .filter(other -> !other.isExpired() && !sharesAddress(other, keyspace))
                         .noneMatch(AccessRules::hasClientNames);
@@ -70,41 +77,42 @@ public record AccessRules(Catalog catalog) {
      * deleted.
      */
     public boolean needsRecordOf(Keyspace expired) {
-        return isLastGuardOfMain(expired) || keepsClientFromMoving(expired);
+        return isNeededToKeepMainClosed(expired) || preventsRerouting(expired);
     }
 
     /**
-     * Whether dropping the record would lead a client to another keyspace. That can happen if only
-     * its certificate has led the client to the expired keyspace, and another keyspace lists the
-     * same client name, such as a keyspace for that client's Kubernetes events.
+     * Whether dropping the record would lead a client to another keyspace. That can happen if the
+     * client reached the expired keyspace by its client name alone, and another keyspace lists the
+     * same name. An example is a second keyspace for that client's Kubernetes events.
      */
-    private boolean keepsClientFromMoving(Keyspace expired) {
+    private boolean preventsRerouting(Keyspace expired) {
         if (!NameRules.hasOnlyClientNames(expired.address())
                 || catalog.byName(expired.name()) != null) {
             return false;
         }
-        Predicate<String> wouldMove =
+        Predicate<String> wouldBeRerouted =
                 name -> {
-                    List<Address> listing =
+                    List<Address> addressesWithName =
                             live().map(Keyspace::address)
                                     .filter(address -> address.clientNames().contains(name))
                                     .toList();
-                    return !listing.isEmpty()
-                            && listing.stream().noneMatch(NameRules::hasOnlyClientNames)
-                            && !catalog.main().clientNames().contains(name);
+                    return !addressesWithName.isEmpty()
+                            && addressesWithName.stream().noneMatch(NameRules::hasOnlyClientNames)
+                            && !catalog.mainAddress().clientNames().contains(name);
                 };
-        return expired.address().clientNames().stream().anyMatch(wouldMove);
+        return expired.address().clientNames().stream().anyMatch(wouldBeRerouted);
     }
 
     /**
      * Returns the policy after a decision, or throws if the keyspaces do not allow the decision.
      */
-    public AccessPolicy decide(AccessPolicy.Decision decision) throws RefusedException {
-        Keyspace named = live().filter(AccessRules::hasClientNames).findFirst().orElse(null);
-        if (decision == AccessPolicy.Decision.ADMIT_ALL && named != null) {
+    public AccessPolicy policyAfter(AccessPolicy.Decision decision) throws RefusedException {
+        Keyspace withClientNames =
+                live().filter(AccessRules::hasClientNames).findFirst().orElse(null);
+        if (decision == AccessPolicy.Decision.ADMIT_ALL && withClientNames != null) {
             throw refused(
                     "the main store cannot admit all clients while a keyspace has client names, as "
-                            + quoted(named.name())
+                            + quoted(withClientNames.name())
                             + " does; first delete these keyspaces, or update them with --admit all");
         }
         return catalog.policy().after(decision);
@@ -112,18 +120,22 @@ public record AccessRules(Catalog catalog) {
 
     /**
      * Returns the stored policy, adjusted to the keyspaces as they are after a change. If client
-     * names of keyspaces have closed the main store, it becomes {@code LISTED}, so that it stays
-     * closed without them. That has to wait until there is a decision about older members.
+     * names of keyspaces have closed the main store, the policy becomes {@code LISTED}, so that the
+     * store stays closed when those names are gone. This happens only once there is a decision
+     * about older members.
      */
-    AccessPolicy settledPolicy() {
+    AccessPolicy adjustedPolicy() {
         OlderMembers older = catalog.policy().olderMembers();
-        Main main = catalog.policy().main();
-        if (guardsMain() && main != Main.LISTED) {
-            main = older == OlderMembers.UNDECIDED ? Main.UNDECIDED : Main.LISTED;
+        MainStoreAccess main = catalog.policy().main();
+        if (mainAdmitsOnlyListed() && main != MainStoreAccess.LISTED) {
+            main =
+                    older == OlderMembers.UNDECIDED
+                            ? MainStoreAccess.UNDECIDED
+                            : MainStoreAccess.LISTED;
         }
-        // Once no names are in use, an etcd may join, so the members must be asked again before the
-        // next refusal.
-        return new AccessPolicy(main, usesNames() ? older : OlderMembers.UNDECIDED);
+        // Once no names are in use, an etcd may join. So the decision is reset, and the members'
+        // releases must be checked again before older members can be refused.
+        return new AccessPolicy(main, routesByName() ? older : OlderMembers.UNDECIDED);
     }
 
     private Stream<Keyspace> live() {

@@ -9,11 +9,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The list of all keyspaces at one moment, with the main store's names and the access policy.
- * Immutable. A member's copy may be behind, so nothing may be destroyed because it is missing here.
+ * The list of all keyspaces at one moment, with the rules that route clients to them and to the
+ * main store. Clients are routed by their port, their TLS <em>server name</em>, or the <em>client
+ * name</em> in their certificate. Immutable. A member's copy may be out of date, so never destroy
+ * anything just because it is missing here.
  */
 public final class Catalog {
-    /** What commands call the cluster's own store. No keyspace can have this name. */
+    /** The name of the main store in commands. No keyspace can have this name. */
     public static final String MAIN = "main";
 
     /**
@@ -25,33 +27,37 @@ public final class Catalog {
     public static final Catalog EMPTY = new Catalog(List.of(), Address.NONE, Set.of());
 
     private final List<Keyspace> keyspaces;
-    private final Address main;
-    private final Set<Long> leaving;
-    private final Address retired;
+    private final Address mainAddress;
+    private final Set<Long> leavingMembers;
+    private final Address retiredNames;
     private final Map<String, RouteFence> fences;
     private final AccessPolicy policy;
     private final Map<Long, Keyspace> byClusterId = new HashMap<>();
     private final Map<String, Keyspace> byName = new HashMap<>();
 
-    public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving) {
-        this(keyspaces, main, leaving, Address.NONE);
-    }
-
-    public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving, Address retired) {
-        this(keyspaces, main, leaving, retired, Map.of(), AccessPolicy.NONE);
+    public Catalog(List<Keyspace> keyspaces, Address mainAddress, Set<Long> leavingMembers) {
+        this(keyspaces, mainAddress, leavingMembers, Address.NONE);
     }
 
     public Catalog(
             List<Keyspace> keyspaces,
-            Address main,
-            Set<Long> leaving,
-            Address retired,
+            Address mainAddress,
+            Set<Long> leavingMembers,
+            Address retiredNames) {
+        this(keyspaces, mainAddress, leavingMembers, retiredNames, Map.of(), AccessPolicy.NONE);
+    }
+
+    public Catalog(
+            List<Keyspace> keyspaces,
+            Address mainAddress,
+            Set<Long> leavingMembers,
+            Address retiredNames,
             Map<String, RouteFence> fences,
             AccessPolicy policy) {
         this.keyspaces = List.copyOf(keyspaces);
-        this.main = main;
-        this.leaving = Set.copyOf(leaving);
-        this.retired = retired;
+        this.mainAddress = mainAddress;
+        this.leavingMembers = Set.copyOf(leavingMembers);
+        this.retiredNames = retiredNames;
         this.fences = Map.copyOf(fences);
         this.policy = policy;
         for (Keyspace each : this.keyspaces) {
@@ -76,16 +82,16 @@ public final class Catalog {
      * The server names and client names that are listed for the main store. They matter once
      * keyspaces have such names.
      */
-    public Address main() {
-        return main;
+    public Address mainAddress() {
+        return mainAddress;
     }
 
     /**
      * The IDs of the members that are about to be removed from the cluster. The keyspaces remove
      * their replicas on these members first.
      */
-    public Set<Long> leaving() {
-        return leaving;
+    public Set<Long> leavingMembers() {
+        return leavingMembers;
     }
 
     /**
@@ -93,8 +99,8 @@ public final class Catalog {
      * keyspace has now. Only the most recent ones are kept. Their clients must not reach another
      * store instead, unless that store lists the name.
      */
-    public Address retired() {
-        return retired;
+    public Address retiredNames() {
+        return retiredNames;
     }
 
     /**
@@ -121,15 +127,15 @@ public final class Catalog {
         List<Keyspace> all = new ArrayList<>(keyspaces);
         all.removeIf(other -> other.clusterId() == changed.clusterId());
         all.add(changed);
-        return new Catalog(all, main, leaving, retired, fences, policy);
+        return new Catalog(all, mainAddress, leavingMembers, retiredNames, fences, policy);
     }
 
-    public Catalog withMain(Address names) {
-        return new Catalog(keyspaces, names, leaving, retired, fences, policy);
+    public Catalog withMainAddress(Address names) {
+        return new Catalog(keyspaces, names, leavingMembers, retiredNames, fences, policy);
     }
 
-    public Catalog with(AccessPolicy decided) {
-        return new Catalog(keyspaces, main, leaving, retired, fences, decided);
+    public Catalog with(AccessPolicy newPolicy) {
+        return new Catalog(keyspaces, mainAddress, leavingMembers, retiredNames, fences, newPolicy);
     }
 
     public @Nullable Keyspace byClusterId(long clusterId) {
@@ -145,27 +151,27 @@ public final class Catalog {
     public boolean equals(@Nullable Object other) {
         return other instanceof Catalog that
                 && keyspaces.equals(that.keyspaces)
-                && main.equals(that.main)
-                && leaving.equals(that.leaving)
-                && retired.equals(that.retired)
+                && mainAddress.equals(that.mainAddress)
+                && leavingMembers.equals(that.leavingMembers)
+                && retiredNames.equals(that.retiredNames)
                 && fences.equals(that.fences)
                 && policy.equals(that.policy);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(keyspaces, main, leaving, retired, fences, policy);
+        return Objects.hash(keyspaces, mainAddress, leavingMembers, retiredNames, fences, policy);
     }
 
     @Override
     public String toString() {
         return keyspaces
                 + ", main "
-                + main
+                + mainAddress
                 + ", leaving "
-                + leaving
+                + leavingMembers
                 + ", retired "
-                + retired
+                + retiredNames
                 + ", holds "
                 + fences
                 + ", "

@@ -31,10 +31,11 @@ public sealed interface CatalogChange {
     record Assign(long clusterId, long memberId, long replicaId) implements CatalogChange {}
 
     /**
-     * Reports that a replica is a voter of its group, and that no voter there belongs to a member
-     * that has left. This confirms its assignment, and drops the assignments of those members.
+     * Reports that a replica is a voter of its group, and that the group has no voter on a member
+     * that has left the cluster. This confirms the replica's assignment, and drops the assignments
+     * of the members that have left.
      */
-    record Vote(long clusterId, long memberId, long replicaId) implements CatalogChange {}
+    record ConfirmVoter(long clusterId, long memberId, long replicaId) implements CatalogChange {}
 
     /**
      * Ends a creation, so that the keyspace serves clients. In a restore, it also marks the
@@ -43,8 +44,8 @@ public sealed interface CatalogChange {
     record Activate(long clusterId, long nowMillis) implements CatalogChange {}
 
     /**
-     * Sets the address and quota of a keyspace, or the names of the main store. It is refused
-     * unless the address is still {@code before}.
+     * Sets the address and quota of a keyspace. For the main store, it sets only the server and
+     * client names. The change is refused unless the address is still {@code before}.
      */
     record Update(String name, Address before, Address after, long quotaBytes)
             implements CatalogChange {}
@@ -63,8 +64,8 @@ public sealed interface CatalogChange {
     record Undelete(long clusterId) implements CatalogChange {}
 
     /**
-     * Makes a deletion final. It is refused if {@code keepUntilMillis} is no longer the keyspace's,
-     * for example because a later {@link Delete} has set another time.
+     * Makes a deletion final. It is refused if the keyspace now has a different {@code
+     * keepUntilMillis}, for example from a later {@link Delete}.
      */
     record Expire(long clusterId, long keepUntilMillis) implements CatalogChange {}
 
@@ -72,7 +73,7 @@ public sealed interface CatalogChange {
      * Reports that a member has deleted its files of an expired keyspace. The last such report
      * removes the keyspace's record.
      */
-    record Release(long clusterId, long memberId) implements CatalogChange {}
+    record FilesDeleted(long clusterId, long memberId) implements CatalogChange {}
 
     /** Marks a member as leaving the cluster, or withdraws that mark. */
     record Leave(long memberId, boolean isLeaving) implements CatalogChange {}
@@ -81,24 +82,26 @@ public sealed interface CatalogChange {
      * Reports that a member has stored the first {@code serial} changes of the catalog durably, and
      * routes its connections by them. A {@link RouteFence} waits for this report from every member.
      */
-    record Confirm(long memberId, long serial) implements CatalogChange {}
+    record ConfirmRoutes(long memberId, long serial) implements CatalogChange {}
 
     /** Changes the access policy. */
     record Decide(AccessPolicy.Decision decision) implements CatalogChange {
-        public static final Decide REFUSAL = new Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS);
+        public static final Decide REFUSE_OLDER_MEMBERS =
+                new Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS);
     }
 
     /**
      * Changes nothing, but shows the others how many changes of the catalog the proposer has
      * applied. Every change is encoded together with that count.
      */
-    record Compare(Wish wish) implements CatalogChange {}
+    record Compare(WantedReply wantedReply) implements CatalogChange {}
 
     /**
-     * What the proposer wants from members that have applied more entries: nothing, a {@link
-     * Compare} or a {@link Copy}. The ordinals are stored, so keep the order.
+     * The reply that the proposer of a {@link Compare} wants from members that have applied more
+     * changes: nothing, another {@link Compare}, or a {@link Copy}. The ordinals are stored, so
+     * keep the order.
      */
-    enum Wish {
+    enum WantedReply {
         NOTHING,
         COMPARISON,
         COPY
@@ -107,8 +110,8 @@ public sealed interface CatalogChange {
     /**
      * The proposer's whole catalog, for members that have missed entries.
      *
-     * @param isBest true if all members have missed entries and this copy is the most complete one,
-     *     so that all must adopt it
+     * @param mustAllAdopt true if all members have missed entries and this copy is the most
+     *     complete one, so that all must adopt it
      */
-    record Copy(Map<String, ByteString> rows, boolean isBest) implements CatalogChange {}
+    record Copy(Map<String, ByteString> rows, boolean mustAllAdopt) implements CatalogChange {}
 }

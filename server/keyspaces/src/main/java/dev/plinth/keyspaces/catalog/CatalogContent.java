@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class CatalogContent {
     /**
-     * How many retired names are kept, not counting those that a keyspace's record still lists. A
-     * name is retired if it used to lead to a keyspace, and no longer does.
+     * How many retired names are kept, not counting those that a keyspace's record still lists.
+     * Clients are routed to a keyspace by a TLS server name, or by the name in their certificate.
+     * Such a name is <em>retired</em> if it used to lead to a keyspace, and no longer does.
      */
     static final int RETIRED_MAX = 4096;
 
@@ -30,14 +31,14 @@ final class CatalogContent {
     private static final String MAIN = "main";
     private static final String LEAVING = "leaving/";
     private static final String FENCE = "hold/";
-    private static final String SERVER_NAME = "retired-server-name/";
-    private static final String CLIENT_NAME = "retired-client-name/";
+    private static final String RETIRED_SERVER_NAME = "retired-server-name/";
+    private static final String RETIRED_CLIENT_NAME = "retired-client-name/";
 
     private final CatalogRows rows;
-    private final long homeId; // the main store's cluster ID
-    private final LongConsumer onKeyspace;
+    private final long mainClusterId; // the main store's cluster ID
+    private final LongConsumer onKeyspaceChanged;
     private final Map<Long, Keyspace> keyspaces = new TreeMap<>();
-    private final Set<Long> leaving = new TreeSet<>();
+    private final Set<Long> leavingMembers = new TreeSet<>();
     private final Map<String, RouteFence> fences = new TreeMap<>();
 
     /**
@@ -46,40 +47,40 @@ final class CatalogContent {
      */
     private final Map<String, Long> retired = new TreeMap<>();
 
-    private Address main = Address.NONE;
+    private Address mainAddress = Address.NONE;
     private AccessPolicy policy = AccessPolicy.NONE;
     private @Nullable Address cachedRetiredNames;
     private @Nullable Catalog cachedCatalog;
 
     /**
-     * @param homeId the main store's cluster ID
-     * @param onKeyspace gets the cluster ID of each keyspace that changes
+     * @param mainClusterId the main store's cluster ID
+     * @param onKeyspaceChanged gets the cluster ID of each keyspace that changes
      */
-    CatalogContent(CatalogRows rows, long homeId, LongConsumer onKeyspace) {
+    CatalogContent(CatalogRows rows, long mainClusterId, LongConsumer onKeyspaceChanged) {
         this.rows = rows;
-        this.homeId = homeId;
-        this.onKeyspace = onKeyspace;
+        this.mainClusterId = mainClusterId;
+        this.onKeyspaceChanged = onKeyspaceChanged;
     }
 
     /** Loads a stored row into memory. */
-    void read(String key, ByteString value) throws IOException {
+    void loadRow(String key, ByteString value) throws IOException {
         CatalogEncoding.In in = new CatalogEncoding.In(value);
         if (key.startsWith(KEYSPACE)) {
-            Keyspace keyspace = CatalogEncoding.decodeKeyspace(value, homeId);
+            Keyspace keyspace = CatalogEncoding.decodeKeyspace(value, mainClusterId);
             keyspaces.put(keyspace.clusterId(), keyspace);
         } else if (key.equals(MAIN)) {
-            main = in.address();
+            mainAddress = in.address();
             policy = in.policy();
         } else if (key.startsWith(LEAVING)) {
             long member = in.number();
             // The row also has the main store's cluster ID. If that differs, the row is from before
             // a restore, and no longer counts.
-            if (in.number() == homeId) {
-                leaving.add(member);
+            if (in.number() == mainClusterId) {
+                leavingMembers.add(member);
             }
         } else if (key.startsWith(FENCE)) {
             fences.put(key.substring(FENCE.length()), new RouteFence(in.number(), in.ids()));
-        } else if (key.startsWith(SERVER_NAME) || key.startsWith(CLIENT_NAME)) {
+        } else if (key.startsWith(RETIRED_SERVER_NAME) || key.startsWith(RETIRED_CLIENT_NAME)) {
             retired.put(key, in.number());
         } else {
             throw new IOException("unknown kind of row");
@@ -95,15 +96,15 @@ final class CatalogContent {
             cachedRetiredNames =
                     new Address(
                             /* port= */ 0,
-                            retiredWithPrefix(SERVER_NAME),
-                            retiredWithPrefix(CLIENT_NAME));
+                            retiredWithPrefix(RETIRED_SERVER_NAME),
+                            retiredWithPrefix(RETIRED_CLIENT_NAME));
         }
         if (cachedCatalog == null) {
             cachedCatalog =
                     new Catalog(
                             new ArrayList<>(keyspaces.values()),
-                            main,
-                            leaving,
+                            mainAddress,
+                            leavingMembers,
                             cachedRetiredNames,
                             fences,
                             policy);
@@ -121,7 +122,7 @@ final class CatalogContent {
     boolean isEmpty() {
         return keyspaces.isEmpty()
                 && retired.isEmpty()
-                && main.equals(Address.NONE)
+                && mainAddress.equals(Address.NONE)
                 && policy.equals(AccessPolicy.NONE);
     }
 
@@ -133,16 +134,16 @@ final class CatalogContent {
         return keyspaces.get(clusterId);
     }
 
-    Address main() {
-        return main;
+    Address mainAddress() {
+        return mainAddress;
     }
 
     AccessPolicy policy() {
         return policy;
     }
 
-    Set<Long> leaving() {
-        return leaving;
+    Set<Long> leavingMembers() {
+        return leavingMembers;
     }
 
     Map<String, RouteFence> fences() {
@@ -151,66 +152,72 @@ final class CatalogContent {
 
     /** Stores a route fence, or deletes it if it waits for no member. */
     void setFence(String key, RouteFence fence) {
-        if (fence.members().isEmpty()) {
+        if (fence.awaitedMembers().isEmpty()) {
             fences.remove(key);
             write(FENCE + key, null);
         } else {
             fences.put(key, fence);
             write(
                     FENCE + key,
-                    new CatalogEncoding.Out().numbers(fence.serial()).ids(fence.members()).bytes());
+                    new CatalogEncoding.Out()
+                            .numbers(fence.serial())
+                            .ids(fence.awaitedMembers())
+                            .bytes());
         }
     }
 
     boolean isRetired(ClientRoute name) {
         boolean isOfServer = name.kind() == ClientRoute.Kind.SERVER_NAME;
-        return retired.containsKey((isOfServer ? SERVER_NAME : CLIENT_NAME) + name.name());
+        return retired.containsKey(
+                (isOfServer ? RETIRED_SERVER_NAME : RETIRED_CLIENT_NAME) + name.name());
     }
 
     void put(Keyspace keyspace) {
         keyspaces.put(keyspace.clusterId(), keyspace);
         write(
                 KEYSPACE + MemberIds.text(keyspace.clusterId()),
-                CatalogEncoding.encode(keyspace, homeId));
-        onKeyspace.accept(keyspace.clusterId());
+                CatalogEncoding.encode(keyspace, mainClusterId));
+        onKeyspaceChanged.accept(keyspace.clusterId());
     }
 
     void remove(long clusterId) {
         keyspaces.remove(clusterId);
         write(KEYSPACE + MemberIds.text(clusterId), null);
-        onKeyspace.accept(clusterId);
+        onKeyspaceChanged.accept(clusterId);
     }
 
-    void setMain(Address address) {
-        main = address;
+    void setMainAddress(Address address) {
+        mainAddress = address;
         writeMain();
     }
 
-    void setPolicy(AccessPolicy decided) {
-        if (!decided.equals(policy)) {
-            policy = decided;
+    void setPolicy(AccessPolicy newPolicy) {
+        if (!newPolicy.equals(policy)) {
+            policy = newPolicy;
             writeMain();
         }
     }
 
     private void writeMain() {
-        write(MAIN, new CatalogEncoding.Out().address(main).policy(policy).bytes());
+        write(MAIN, new CatalogEncoding.Out().address(mainAddress).policy(policy).bytes());
     }
 
     void setLeaving(long member, boolean isLeaving) {
-        if (isLeaving ? leaving.add(member) : leaving.remove(member)) {
+        if (isLeaving ? leavingMembers.add(member) : leavingMembers.remove(member)) {
             write(
                     LEAVING + MemberIds.text(member),
-                    isLeaving ? new CatalogEncoding.Out().numbers(member, homeId).bytes() : null);
+                    isLeaving
+                            ? new CatalogEncoding.Out().numbers(member, mainClusterId).bytes()
+                            : null);
         }
     }
 
-    /** Adds these names to {@link Catalog#retired}. */
+    /** Adds these names to {@link Catalog#retiredNames}. */
     void retire(Address names) {
-        long number = retired.isEmpty() ? 0 : Collections.max(retired.values()) + 1;
-        for (String key : keys(names)) {
-            retired.put(key, number);
-            write(key, new CatalogEncoding.Out().numbers(number).bytes());
+        long sequence = retired.isEmpty() ? 0 : Collections.max(retired.values()) + 1;
+        for (String key : retiredRowKeys(names)) {
+            retired.put(key, sequence);
+            write(key, new CatalogEncoding.Out().numbers(sequence).bytes());
             cachedRetiredNames = null;
         }
     }
@@ -226,7 +233,7 @@ final class CatalogContent {
             return;
         }
         Map<String, Long> unused = new TreeMap<>(retired);
-        keyspaces.values().forEach(each -> keys(each.address()).forEach(unused::remove));
+        keyspaces.values().forEach(each -> retiredRowKeys(each.address()).forEach(unused::remove));
         unused.entrySet().stream()
                 .sorted(Map.Entry.comparingByValue())
                 .limit(Math.max(0, unused.size() - RETIRED_MAX))
@@ -234,8 +241,8 @@ final class CatalogContent {
     }
 
     /** Removes names from the retired ones, because a keyspace has them again. */
-    void reuse(Address names) {
-        keys(names).forEach(this::forget);
+    void unretire(Address names) {
+        retiredRowKeys(names).forEach(this::forget);
     }
 
     private void forget(String key) {
@@ -245,10 +252,10 @@ final class CatalogContent {
         }
     }
 
-    private static List<String> keys(Address names) {
+    private static List<String> retiredRowKeys(Address names) {
         List<String> keys = new ArrayList<>();
-        names.serverNames().forEach(name -> keys.add(SERVER_NAME + name));
-        names.clientNames().forEach(name -> keys.add(CLIENT_NAME + name));
+        names.serverNames().forEach(name -> keys.add(RETIRED_SERVER_NAME + name));
+        names.clientNames().forEach(name -> keys.add(RETIRED_CLIENT_NAME + name));
         return keys;
     }
 

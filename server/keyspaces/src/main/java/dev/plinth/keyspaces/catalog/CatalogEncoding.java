@@ -16,8 +16,9 @@ import java.util.TreeSet;
 /**
  * Encodes and decodes the catalog's changes and rows. The bytes begin with the format's number,
  * followed by protobuf's varints and strings without tags. A list begins with its size, except for
- * a list of member IDs. Logs and databases contain these bytes, so any difference needs a new
- * number. Only fields at the end may be added, which earlier releases do not read.
+ * a list of member IDs. Logs and databases contain these bytes, so a change of the layout needs a
+ * new format number. The exception is a field added at the end, because earlier releases do not
+ * read it.
  */
 final class CatalogEncoding {
     static final int FORMAT = 1;
@@ -27,15 +28,15 @@ final class CatalogEncoding {
      *
      * @param serial how many of the catalog's entries the proposer had applied
      */
-    record Stamped(long serial, CatalogChange change) {}
+    record LoggedChange(long serial, CatalogChange change) {}
 
     private CatalogEncoding() {}
 
-    static ByteString encode(Stamped stamped) {
-        Out out = new Out().numbers(stamped.serial());
+    static ByteString encode(LoggedChange logged) {
+        Out out = new Out().numbers(logged.serial());
         // The first number of each case is the kind of change, as in decode.
         Out whole =
-                switch (stamped.change()) {
+                switch (logged.change()) {
                     case CatalogChange.Create it ->
                             out.numbers(1)
                                     .text(it.name())
@@ -62,25 +63,28 @@ final class CatalogEncoding {
                     case CatalogChange.Undelete it -> out.numbers(6, it.clusterId());
                     case CatalogChange.Expire it ->
                             out.numbers(7, it.clusterId(), it.keepUntilMillis());
-                    case CatalogChange.Release it -> out.numbers(8, it.clusterId(), it.memberId());
+                    case CatalogChange.FilesDeleted it ->
+                            out.numbers(8, it.clusterId(), it.memberId());
                     case CatalogChange.Leave it ->
                             out.numbers(9, it.memberId()).flag(it.isLeaving());
-                    case CatalogChange.Compare it -> out.numbers(10).constant(it.wish());
+                    case CatalogChange.Compare it -> out.numbers(10).constant(it.wantedReply());
                     // This has the kind of a Compare, with one more field. Release 0.4.0 thus reads
                     // it as a Compare, and does not count it as a missed change.
                     case CatalogChange.Decide it ->
                             out.numbers(10)
-                                    .constant(CatalogChange.Wish.NOTHING)
+                                    .constant(CatalogChange.WantedReply.NOTHING)
                                     .constant(it.decision());
-                    case CatalogChange.Copy it -> out.numbers(11).rows(it.rows()).flag(it.isBest());
-                    case CatalogChange.Confirm it -> out.numbers(12, it.memberId(), it.serial());
-                    case CatalogChange.Vote it ->
+                    case CatalogChange.Copy it ->
+                            out.numbers(11).rows(it.rows()).flag(it.mustAllAdopt());
+                    case CatalogChange.ConfirmRoutes it ->
+                            out.numbers(12, it.memberId(), it.serial());
+                    case CatalogChange.ConfirmVoter it ->
                             out.numbers(13, it.clusterId(), it.memberId(), it.replicaId());
                 };
         return whole.bytes();
     }
 
-    static Stamped decode(ByteString bytes) throws IOException {
+    static LoggedChange decode(ByteString bytes) throws IOException {
         In in = new In(bytes);
         long serial = in.number();
         int kind = (int) in.number();
@@ -103,31 +107,33 @@ final class CatalogEncoding {
                     case 5 -> new CatalogChange.Delete(in.number(), in.number(), in.flag());
                     case 6 -> new CatalogChange.Undelete(in.number());
                     case 7 -> new CatalogChange.Expire(in.number(), in.number());
-                    case 8 -> new CatalogChange.Release(in.number(), in.number());
+                    case 8 -> new CatalogChange.FilesDeleted(in.number(), in.number());
                     case 9 -> new CatalogChange.Leave(in.number(), in.flag());
                     case 10 -> {
-                        CatalogChange.Wish wish = in.constant(CatalogChange.Wish.values());
+                        CatalogChange.WantedReply wantedReply =
+                                in.constant(CatalogChange.WantedReply.values());
                         yield in.isAtEnd()
-                                ? new CatalogChange.Compare(wish)
+                                ? new CatalogChange.Compare(wantedReply)
                                 : new CatalogChange.Decide(
                                         in.constant(AccessPolicy.Decision.values()));
                     }
                     case 11 -> new CatalogChange.Copy(in.rows(), in.flag());
-                    case 12 -> new CatalogChange.Confirm(in.number(), in.number());
-                    case 13 -> new CatalogChange.Vote(in.number(), in.number(), in.number());
+                    case 12 -> new CatalogChange.ConfirmRoutes(in.number(), in.number());
+                    case 13 ->
+                            new CatalogChange.ConfirmVoter(in.number(), in.number(), in.number());
                     default -> throw new IOException("unknown kind of change " + kind);
                 };
-        return new Stamped(serial, change);
+        return new LoggedChange(serial, change);
     }
 
     /**
      * Encodes the row of a keyspace.
      *
-     * @param homeId the main store's cluster ID, which is stored in the row. A main store with
-     *     another ID, such as a restored one, reads the keyspace as an orphan, which has no
-     *     replicas. For an orphan, 0 is stored
+     * @param mainClusterId the main store's cluster ID, which is stored in the row. If a main store
+     *     with another ID (such as a restored one) reads the row, the keyspace becomes an orphan:
+     *     it has no replicas. The row of an orphan stores 0 instead of this ID
      */
-    static ByteString encode(Keyspace keyspace, long homeId) {
+    static ByteString encode(Keyspace keyspace, long mainClusterId) {
         Out out =
                 new Out()
                         .text(keyspace.name())
@@ -141,17 +147,19 @@ final class CatalogEncoding {
         new TreeMap<>(keyspace.assignments())
                 .forEach((member, replica) -> out.numbers(member, replica));
         out.numbers(keyspace.keepUntilMillis())
-                .flag(keyspace.origin().wasActive())
-                .numbers(keyspace.origin().keepReplacedMillis(), keyspace.isOrphan() ? 0 : homeId)
-                .ids(keyspace.origin().learners());
-        if (!keyspace.origin().unconfirmed().isEmpty()) {
+                .flag(keyspace.lifecycle().wasActive())
+                .numbers(
+                        keyspace.lifecycle().keepReplacedMillis(),
+                        keyspace.isOrphan() ? 0 : mainClusterId)
+                .ids(keyspace.lifecycle().learners());
+        if (!keyspace.lifecycle().unconfirmed().isEmpty()) {
             // The 0 ends the list of learners.
-            out.numbers(0).ids(keyspace.origin().unconfirmed());
+            out.numbers(0).ids(keyspace.lifecycle().unconfirmed());
         }
         return out.bytes();
     }
 
-    static Keyspace decodeKeyspace(ByteString bytes, long homeId) throws IOException {
+    static Keyspace decodeKeyspace(ByteString bytes, long mainClusterId) throws IOException {
         In in = new In(bytes);
         return new Keyspace(
                 in.text(),
@@ -162,10 +170,10 @@ final class CatalogEncoding {
                 in.number(),
                 in.assignments(),
                 in.number(),
-                new Keyspace.Origin(
+                new Keyspace.LifecycleFacts(
                         /* wasActive= */ in.flag(),
                         /* keepReplacedMillis= */ in.number(),
-                        /* isOrphan= */ in.number() != homeId,
+                        /* isOrphan= */ in.number() != mainClusterId,
                         /* learners= */ in.ids(),
                         /* unconfirmed= */ in.ids()));
     }
@@ -294,7 +302,7 @@ final class CatalogEncoding {
             return isAtEnd()
                     ? AccessPolicy.NONE
                     : new AccessPolicy(
-                            constant(AccessPolicy.Main.values()),
+                            constant(AccessPolicy.MainStoreAccess.values()),
                             constant(AccessPolicy.OlderMembers.values()));
         }
 
@@ -307,8 +315,8 @@ final class CatalogEncoding {
         }
 
         /**
-         * Reads a list of member IDs, which has no size in front. It ends with the bytes, or with
-         * 0, which is no ID.
+         * Reads a list of member IDs, which has no size in front. The list ends at the end of the
+         * input, or at a 0, which is not a valid ID.
          */
         Set<Long> ids() throws IOException {
             Set<Long> numbers = new TreeSet<>();

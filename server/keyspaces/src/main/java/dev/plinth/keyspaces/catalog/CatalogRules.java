@@ -22,7 +22,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A keyspace is <i>live</i> if it is not deleted. An <i>assignment</i> records which replica ID
  * a member has in a keyspace. It is <i>unconfirmed</i> while that replica may have no vote. An
- * <i>orphan</i> is a keyspace without replicas, because the main store was restored without it.
+ * <i>orphan</i> is a keyspace without replicas, because the main store was restored without it. A
+ * <i>retired</i> name is a server or client name that no keyspace has any more. The catalog
+ * remembers it, so that its clients do not reach another store instead.
  */
 final class CatalogRules {
     /**
@@ -40,7 +42,8 @@ final class CatalogRules {
     }
 
     /**
-     * Applies a change. Each port or name that it moves to another store gets a {@link RouteFence}.
+     * Applies a change. Each port or name that it moves to another store gets a {@link RouteFence},
+     * which blocks it until all members have confirmed the move.
      *
      * @param serial the number of its entry among the catalog's entries
      */
@@ -50,23 +53,23 @@ final class CatalogRules {
         switch (change) {
             case CatalogChange.Create it -> create(it);
             case CatalogChange.Assign it -> assign(it);
-            case CatalogChange.Vote it -> vote(it);
+            case CatalogChange.ConfirmVoter it -> confirmVoter(it);
             case CatalogChange.Activate it -> activate(it);
             case CatalogChange.Update it -> update(it);
             case CatalogChange.Delete it -> delete(it);
-            case CatalogChange.Undelete it -> undelete(existing(it.clusterId()));
+            case CatalogChange.Undelete it -> undelete(requireKeyspace(it.clusterId()));
             case CatalogChange.Expire it -> expire(it);
-            case CatalogChange.Release it -> release(it);
-            case CatalogChange.Leave it -> leave(it);
-            case CatalogChange.Confirm it -> fences.confirm(it);
+            case CatalogChange.FilesDeleted it -> recordFilesDeleted(it);
+            case CatalogChange.Leave it -> setLeaving(it);
+            case CatalogChange.ConfirmRoutes it -> fences.confirm(it);
             case CatalogChange.Decide it ->
-                    content.setPolicy(content.catalog().access().decide(it.decision()));
+                    content.setPolicy(content.catalog().access().policyAfter(it.decision()));
             // CatalogStore has already handled these two.
             case CatalogChange.Compare _, CatalogChange.Copy _ -> {}
         }
         fences.fenceMoved(ownersBefore, serial);
         if (!content.policy().equals(AccessPolicy.NONE) && mayChangeAccess(change)) {
-            content.setPolicy(content.catalog().access().settledPolicy());
+            content.setPolicy(content.catalog().access().adjustedPolicy());
         }
     }
 
@@ -94,22 +97,22 @@ final class CatalogRules {
                 && known.founderId() == change.founderId()) {
             return;
         }
-        Keyspace admitted = admit(change);
-        content.put(admitted);
-        content.reuse(admitted.address());
+        Keyspace created = checkCreation(change);
+        content.put(created);
+        content.unretire(created.address());
     }
 
     /** Checks a creation, and returns the keyspace that it would add. Changes nothing. */
-    Keyspace admit(CatalogChange.Create change) throws RefusedException {
+    Keyspace checkCreation(CatalogChange.Create change) throws RefusedException {
         String name = change.name();
         NameRules.checkName(name);
         if (change.clusterId() == 0 || content.get(change.clusterId()) != null) {
             throw refused("the cluster ID " + MemberIds.text(change.clusterId()) + " is taken");
         }
-        if (stayingMember(change.founderId()).isLearner()) {
+        if (requireStayingMember(change.founderId()).isLearner()) {
             throw refused("a learner cannot create a keyspace; send the call to a voter");
         }
-        if (named(name, State.CREATING) != null) {
+        if (findByName(name, State.CREATING) != null) {
             throw refused(
                     "a creation or restore of keyspace "
                             + quoted(name)
@@ -125,10 +128,10 @@ final class CatalogRules {
         Address address = change.address();
         long quotaBytes = change.quotaBytes();
         if (change.replacedId() == 0) {
-            checkNew(name, address);
+            checkCanAdd(name, address);
             checkQuota(quotaBytes);
         } else {
-            Keyspace replaced = named(name, State.ACTIVE);
+            Keyspace replaced = findByName(name, State.ACTIVE);
             if (replaced == null || replaced.clusterId() != change.replacedId()) {
                 throw refused("keyspace " + quoted(name) + " was deleted or restored meanwhile");
             }
@@ -144,7 +147,7 @@ final class CatalogRules {
                 change.founderId(),
                 /* assignments= */ Map.of(change.founderId(), change.founderId()),
                 /* keepUntilMillis= */ 0,
-                new Keyspace.Origin(
+                new Keyspace.LifecycleFacts(
                         /* wasActive= */ false,
                         Math.max(0, change.keepReplacedMillis()),
                         /* isOrphan= */ false,
@@ -152,9 +155,9 @@ final class CatalogRules {
                         /* unconfirmed= */ Set.of()));
     }
 
-    private void checkNew(String name, Address address) throws RefusedException {
+    private void checkCanAdd(String name, Address address) throws RefusedException {
         Set<String> names = new HashSet<>();
-        live().forEach(each -> names.add(each.name()));
+        liveKeyspaces().forEach(each -> names.add(each.name()));
         if (names.contains(name)) {
             throw refused("a keyspace named " + quoted(name) + " exists already");
         }
@@ -168,11 +171,11 @@ final class CatalogRules {
     private void checkAddress(String name, Address address) throws RefusedException {
         NameRules.checkAddress(address);
         if (!name.equals(Catalog.MAIN)) {
-            NameRules.checkApart(address, content.main(), Catalog.MAIN);
+            NameRules.checkNoConflict(address, content.mainAddress(), Catalog.MAIN);
         }
-        for (Keyspace other : live()) {
+        for (Keyspace other : liveKeyspaces()) {
             if (!other.name().equals(name)) {
-                NameRules.checkApart(address, other.address(), other.name());
+                NameRules.checkNoConflict(address, other.address(), other.name());
             }
         }
     }
@@ -185,16 +188,16 @@ final class CatalogRules {
 
     /** Records a member's replica ID, unless the catalog has a later one for that member. */
     private void assign(CatalogChange.Assign change) throws RefusedException {
-        Keyspace keyspace = existing(change.clusterId());
+        Keyspace keyspace = requireKeyspace(change.clusterId());
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
         }
         long member = change.memberId();
-        boolean isLearner = stayingMember(member).isLearner();
+        boolean isLearner = requireStayingMember(member).isLearner();
         long replica = change.replicaId();
         Long before = keyspace.assignments().get(member);
         if (replica == 0
-                || !ReplicaIds.isOn(replica, member)
+                || !ReplicaIds.isOnMember(replica, member)
                 || (before != null
                         && ReplicaIds.generation(replica, member)
                                 < ReplicaIds.generation(before, member))) {
@@ -206,18 +209,19 @@ final class CatalogRules {
         }
         Map<Long, Long> assignments = new HashMap<>(keyspace.assignments());
         assignments.put(member, replica);
-        Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
-        // A new assignment is unconfirmed until its Vote. A voter of the cluster needs none during
-        // a creation, because the creation ends only once its replica votes.
+        Set<Long> unconfirmed = new HashSet<>(keyspace.lifecycle().unconfirmed());
+        // A new assignment is unconfirmed until a ConfirmVoter arrives for it. During a creation, a
+        // voter of the cluster needs no such confirmation, because the creation ends only once that
+        // member's replica has a vote.
         if (!assignments.equals(keyspace.assignments())
                 && (isLearner || keyspace.state() == State.ACTIVE)) {
             unconfirmed.add(member);
         }
-        content.put(keyspace.with(assignments).withUnconfirmed(unconfirmed));
+        content.put(keyspace.withAssignments(assignments).withUnconfirmed(unconfirmed));
     }
 
-    private void vote(CatalogChange.Vote change) throws RefusedException {
-        Keyspace keyspace = existing(change.clusterId());
+    private void confirmVoter(CatalogChange.ConfirmVoter change) throws RefusedException {
+        Keyspace keyspace = requireKeyspace(change.clusterId());
         if (keyspace.state() != State.ACTIVE
                 || keyspace.assignments().getOrDefault(change.memberId(), 0L)
                         != change.replicaId()) {
@@ -228,38 +232,39 @@ final class CatalogRules {
         }
         Map<Long, Long> assignments = new HashMap<>(keyspace.assignments());
         assignments.keySet().retainAll(members.members().keySet());
-        Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
+        Set<Long> unconfirmed = new HashSet<>(keyspace.lifecycle().unconfirmed());
         unconfirmed.retainAll(assignments.keySet());
-        unconfirmed.remove(stayingMember(change.memberId()).id());
-        content.put(keyspace.with(assignments).withUnconfirmed(unconfirmed));
+        unconfirmed.remove(requireStayingMember(change.memberId()).id());
+        content.put(keyspace.withAssignments(assignments).withUnconfirmed(unconfirmed));
     }
 
     private void activate(CatalogChange.Activate change) throws RefusedException {
-        Keyspace keyspace = existing(change.clusterId());
+        Keyspace keyspace = requireKeyspace(change.clusterId());
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
         }
         if (keyspace.state() == State.ACTIVE) {
             return;
         }
-        Keyspace replaced = named(keyspace.name(), State.ACTIVE);
+        Keyspace replaced = findByName(keyspace.name(), State.ACTIVE);
         if (replaced != null) {
-            long until = change.nowMillis() + keyspace.origin().keepReplacedMillis();
+            long until = change.nowMillis() + keyspace.lifecycle().keepReplacedMillis();
             // The sum is negative if it has overflowed.
-            content.put(deleted(replaced, until < 0 ? Long.MAX_VALUE : until));
+            content.put(asDeleted(replaced, until < 0 ? Long.MAX_VALUE : until));
         }
-        content.put(keyspace.with(State.ACTIVE, /* newKeepUntilMillis= */ 0));
+        content.put(keyspace.withState(State.ACTIVE, /* newKeepUntilMillis= */ 0));
     }
 
     private void update(CatalogChange.Update change) throws RefusedException {
         String name = change.name();
         boolean isMain = name.equals(Catalog.MAIN);
         // During a restore, two live keyspaces have this name.
-        List<Keyspace> groups = live().stream().filter(each -> each.name().equals(name)).toList();
-        if (!isMain && groups.isEmpty()) {
+        List<Keyspace> sameName =
+                liveKeyspaces().stream().filter(each -> each.name().equals(name)).toList();
+        if (!isMain && sameName.isEmpty()) {
             throw refused("there is no keyspace named " + quoted(name));
         }
-        Address before = isMain ? content.main() : groups.getFirst().address();
+        Address before = isMain ? content.mainAddress() : sameName.getFirst().address();
         if (!before.equals(change.before())) {
             throw refused("the address of " + quoted(name) + " has changed meanwhile; try again");
         }
@@ -268,12 +273,13 @@ final class CatalogRules {
         }
         checkAddress(name, change.after());
         if (isMain) {
-            content.setMain(change.after());
+            content.setMainAddress(change.after());
         } else {
             checkQuota(change.quotaBytes());
-            groups.forEach(each -> content.put(each.with(change.after(), change.quotaBytes())));
+            sameName.forEach(
+                    each -> content.put(each.withSettings(change.after(), change.quotaBytes())));
             retireUnused(before);
-            content.reuse(change.after());
+            content.unretire(change.after());
             content.forgetOldestRetired();
         }
     }
@@ -283,47 +289,48 @@ final class CatalogRules {
      * its files.
      */
     private void delete(CatalogChange.Delete change) throws RefusedException {
-        Keyspace keyspace = existing(change.clusterId());
+        Keyspace keyspace = requireKeyspace(change.clusterId());
         if (change.isOnlyIfCreating() && keyspace.state() != State.CREATING) {
             throw refused("the creation of keyspace " + quoted(keyspace.name()) + " has ended");
         }
         if (!keyspace.isExpired()) {
-            content.put(deleted(keyspace, change.keepUntilMillis()));
+            content.put(asDeleted(keyspace, change.keepUntilMillis()));
         }
         if (keyspace.state() != State.DELETED) {
             retireUnused(keyspace.address());
         }
-        // Forgetting a retired name can give its clients access, so only an operator's deletion
-        // does that, and not a member that gives up a creation.
+        // Forgetting a retired name can give its clients access. So this happens only when an
+        // operator deletes a keyspace, and not when a member gives up a creation.
         if (!change.isOnlyIfCreating()) {
             content.forgetOldestRetired();
         }
     }
 
     /**
-     * Returns the record of a keyspace after its deletion. The stopped group will not follow later
-     * promotions in the cluster, so the record notes which members have no vote in it.
+     * Returns the record of a keyspace after its deletion. Its raft group stops, so a learner that
+     * the cluster promotes later remains a learner in the group. The record therefore lists the
+     * current learners.
      */
-    private Keyspace deleted(Keyspace keyspace, long keepUntilMillis) {
+    private Keyspace asDeleted(Keyspace keyspace, long keepUntilMillis) {
         // The time is at least 1, because 0 would mean that the keyspace has expired.
-        Keyspace deleted = keyspace.with(State.DELETED, Math.max(1, keepUntilMillis));
+        Keyspace deleted = keyspace.withState(State.DELETED, Math.max(1, keepUntilMillis));
         if (keyspace.state() == State.DELETED) {
             return deleted;
         }
         Set<Long> learners = new HashSet<>(members.confState().learners());
         learners.retainAll(keyspace.assignments().keySet());
         // The group may have removed a leaving member, even if the cluster keeps it after all.
-        Set<Long> unconfirmed = new HashSet<>(content.leaving());
+        Set<Long> unconfirmed = new HashSet<>(content.leavingMembers());
         unconfirmed.retainAll(keyspace.assignments().keySet());
-        unconfirmed.addAll(keyspace.origin().unconfirmed());
-        return deleted.withOrigin(keyspace.isOrphan(), learners).withUnconfirmed(unconfirmed);
+        unconfirmed.addAll(keyspace.lifecycle().unconfirmed());
+        return deleted.withLifecycle(keyspace.isOrphan(), learners).withUnconfirmed(unconfirmed);
     }
 
-    /** Retires those of these names that no live keyspace has. */
+    /** Retires each of these names unless a live keyspace has it. */
     private void retireUnused(Address names) {
         List<String> servers = new ArrayList<>(names.serverNames());
         List<String> clients = new ArrayList<>(names.clientNames());
-        for (Keyspace each : live()) {
+        for (Keyspace each : liveKeyspaces()) {
             servers.removeAll(each.address().serverNames());
             clients.removeAll(each.address().clientNames());
         }
@@ -338,33 +345,33 @@ final class CatalogRules {
         if (keyspace.isExpired()) {
             throw refused("the time to keep the files of keyspace " + name + " has passed");
         }
-        if (!keyspace.origin().wasActive()) {
+        if (!keyspace.lifecycle().wasActive()) {
             throw refused("the creation of keyspace " + name + " never ended; create it again");
         }
         checkMajority(keyspace);
-        checkNew(keyspace.name(), keyspace.address());
-        content.put(keyspace.with(State.ACTIVE, /* newKeepUntilMillis= */ 0));
-        content.reuse(keyspace.address());
+        checkCanAdd(keyspace.name(), keyspace.address());
+        content.put(keyspace.withState(State.ACTIVE, /* newKeepUntilMillis= */ 0));
+        content.unretire(keyspace.address());
     }
 
     /**
      * Refuses an undelete unless the group will have a majority. A group that comes back without a
-     * majority would block all removals of members. So this counts each assignment that may have a
-     * vote, and relies only on those that are known to have one.
+     * majority would block all removals of members. To be safe, every replica that may have a vote
+     * counts toward the group's size, but only those known to have one count toward the majority.
      */
     private void checkMajority(Keyspace keyspace) throws RefusedException {
         List<Long> assigned = new ArrayList<>(keyspace.assignments().keySet());
-        assigned.removeAll(keyspace.origin().learners());
-        if (assigned.stream().allMatch(this::stays)) {
+        assigned.removeAll(keyspace.lifecycle().learners());
+        if (assigned.stream().allMatch(this::staysInCluster)) {
             return;
         }
-        UndeleteVoters voters = UndeleteVoters.of(keyspace, this::stays);
+        UndeleteVoters voters = UndeleteVoters.of(keyspace, this::staysInCluster);
         if (!voters.hasMajority()) {
             throw refused(
                     "only "
-                            + voters.able()
+                            + voters.available()
                             + " of the "
-                            + voters.all()
+                            + voters.total()
                             + " members that had keyspace "
                             + quoted(keyspace.name())
                             + " are still in the cluster, have a vote in it and are not leaving;"
@@ -372,12 +379,13 @@ final class CatalogRules {
         }
     }
 
-    private boolean stays(long memberId) {
-        return members.members().containsKey(memberId) && !content.leaving().contains(memberId);
+    private boolean staysInCluster(long memberId) {
+        return members.members().containsKey(memberId)
+                && !content.leavingMembers().contains(memberId);
     }
 
     private void expire(CatalogChange.Expire change) throws RefusedException {
-        Keyspace keyspace = existing(change.clusterId());
+        Keyspace keyspace = requireKeyspace(change.clusterId());
         if (keyspace.isExpired()) {
             return;
         }
@@ -387,36 +395,38 @@ final class CatalogRules {
         }
         // From now on, the assignments list the members that have yet to delete their files. That
         // is every member, because a member makes its files before it records its assignment.
-        Map<Long, Long> holders = new HashMap<>();
-        members.members().keySet().forEach(member -> holders.put(member, member));
-        content.put(keyspace.with(State.DELETED, /* newKeepUntilMillis= */ 0).with(holders));
+        Map<Long, Long> membersWithFiles = new HashMap<>();
+        members.members().keySet().forEach(member -> membersWithFiles.put(member, member));
+        content.put(
+                keyspace.withState(State.DELETED, /* newKeepUntilMillis= */ 0)
+                        .withAssignments(membersWithFiles));
     }
 
-    private void release(CatalogChange.Release change) throws RefusedException {
-        Keyspace keyspace = existing(change.clusterId());
+    private void recordFilesDeleted(CatalogChange.FilesDeleted change) throws RefusedException {
+        Keyspace keyspace = requireKeyspace(change.clusterId());
         if (!keyspace.isExpired()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " keeps its files");
         }
-        Map<Long, Long> holders = new HashMap<>(keyspace.assignments());
-        holders.remove(change.memberId());
-        holders.keySet().retainAll(members.members().keySet());
-        if (holders.isEmpty()) {
+        Map<Long, Long> membersWithFiles = new HashMap<>(keyspace.assignments());
+        membersWithFiles.remove(change.memberId());
+        membersWithFiles.keySet().retainAll(members.members().keySet());
+        if (membersWithFiles.isEmpty()) {
             content.remove(keyspace.clusterId());
         } else {
-            content.put(keyspace.with(holders));
+            content.put(keyspace.withAssignments(membersWithFiles));
         }
     }
 
-    private void leave(CatalogChange.Leave change) throws RefusedException {
+    private void setLeaving(CatalogChange.Leave change) throws RefusedException {
         if (change.isLeaving()) {
-            var _ = member(change.memberId()); // throws if there is no such member
-        } else if (content.leaving().contains(change.memberId())
+            var _ = requireMember(change.memberId()); // throws if there is no such member
+        } else if (content.leavingMembers().contains(change.memberId())
                 && members.members().containsKey(change.memberId())) {
             markUnconfirmed(change.memberId());
         }
         content.setLeaving(change.memberId(), change.isLeaving());
         // Drop the marks of members that have left the cluster.
-        for (long member : List.copyOf(content.leaving())) {
+        for (long member : List.copyOf(content.leavingMembers())) {
             content.setLeaving(member, members.members().containsKey(member));
         }
     }
@@ -426,16 +436,16 @@ final class CatalogRules {
      * before its removal was withdrawn.
      */
     private void markUnconfirmed(long member) {
-        for (Keyspace each : live()) {
+        for (Keyspace each : liveKeyspaces()) {
             if (!each.isOrphan() && each.assignments().containsKey(member)) {
-                Set<Long> unconfirmed = new HashSet<>(each.origin().unconfirmed());
+                Set<Long> unconfirmed = new HashSet<>(each.lifecycle().unconfirmed());
                 unconfirmed.add(member);
                 content.put(each.withUnconfirmed(unconfirmed));
             }
         }
     }
 
-    private ClusterMember member(long id) throws RefusedException {
+    private ClusterMember requireMember(long id) throws RefusedException {
         ClusterMember member = members.members().get(id);
         if (member == null) {
             throw refused("the cluster has no member " + MemberIds.text(id));
@@ -444,14 +454,14 @@ final class CatalogRules {
     }
 
     /** Returns a member of the cluster, or throws if it is unknown or leaving. */
-    private ClusterMember stayingMember(long id) throws RefusedException {
-        if (content.leaving().contains(id)) {
+    private ClusterMember requireStayingMember(long id) throws RefusedException {
+        if (content.leavingMembers().contains(id)) {
             throw refused("member " + MemberIds.text(id) + " is leaving the cluster");
         }
-        return member(id);
+        return requireMember(id);
     }
 
-    private Keyspace existing(long clusterId) throws RefusedException {
+    private Keyspace requireKeyspace(long clusterId) throws RefusedException {
         Keyspace keyspace = content.get(clusterId);
         if (keyspace == null) {
             throw refused("no keyspace has the cluster ID " + MemberIds.text(clusterId));
@@ -459,14 +469,14 @@ final class CatalogRules {
         return keyspace;
     }
 
-    private @Nullable Keyspace named(String name, State state) {
+    private @Nullable Keyspace findByName(String name, State state) {
         return content.keyspaces().stream()
                 .filter(each -> each.state() == state && each.name().equals(name))
                 .findFirst()
                 .orElse(null);
     }
 
-    private List<Keyspace> live() {
+    private List<Keyspace> liveKeyspaces() {
         return content.keyspaces().stream().filter(each -> each.state() != State.DELETED).toList();
     }
 }

@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each change of the catalog is an entry in the main store's log. A member misses such entries
  * while it runs an earlier release, or if it gets a snapshot from a member that has missed them. So
- * each copy counts the entries that it has applied or refused, which is its <i>serial</i>, and each
- * entry carries the count of its proposer. A member that finds a higher count than its own is
- * behind, until it gets a {@link CatalogChange.Copy}. It cannot apply the missed entries again,
- * because its database already counts them as applied.
+ * each copy counts the entries that it has applied or refused. This count is its <i>serial</i>, and
+ * each entry carries the serial of its proposer. A member that finds a higher serial than its own
+ * is <i>behind</i>, until it gets a {@link CatalogChange.Copy}. It cannot apply the missed entries
+ * again, because its database already counts them as applied.
  */
 public final class CatalogStore implements ExtensionChange {
     /** Is told about changes of the catalog. It is called on the apply loop, and must not block. */
@@ -33,20 +33,20 @@ public final class CatalogStore implements ExtensionChange {
         void clusterChanged();
 
         /** Reports that the whole catalog was loaded or replaced. */
-        void replaced();
+        void catalogReplaced();
 
         /**
-         * Reports what a member that has applied fewer entries wants from this one. It is also
-         * called, with {@code NOTHING}, when this member finds that it is behind itself.
+         * Reports that another member is behind this one, and which reply it wants. This is also
+         * called, with {@code NOTHING}, when this member finds that it is behind.
          */
-        void compared(CatalogChange.Wish wish);
+        void serialsDiffer(CatalogChange.WantedReply wantedReply);
     }
 
-    /** The key of the row that stores {@link #serial} and {@link #knownSerial}. */
-    private static final String COUNTS = "counts";
+    /** The key of the row that stores {@link #serial} and {@link #highestKnownSerial}. */
+    private static final String SERIALS_KEY = "counts";
 
     private final CatalogRows rows;
-    private final long homeId;
+    private final long mainClusterId;
     private final Supplier<ClusterView> members;
     private final Listener listener;
 
@@ -54,64 +54,67 @@ public final class CatalogStore implements ExtensionChange {
     private CatalogContent content;
     private long serial;
 
-    /** The log has had at least this many of the catalog's entries. */
-    private long knownSerial;
+    /** The log is known to have had at least this many changes of the catalog. */
+    private long highestKnownSerial;
 
-    /** See {@link #suspendRefusal}. It is not stored. */
+    /** See {@link #suspendRefusalOfOlderMembers}. It is not stored. */
     private boolean isRefusalSuspended;
 
-    /** The catalog for which {@link #awaitsUpgrade} holds its answer. */
-    private @Nullable Catalog examined;
+    /** The catalog from which {@link #cachedAwaitsUpgrade} was computed. */
+    private @Nullable Catalog cachedForCatalog;
 
-    private boolean awaitsUpgrade;
+    private boolean cachedAwaitsUpgrade;
 
     /**
      * Creates an empty store. {@link #load} reads the rows.
      *
-     * @param homeId the main store's cluster ID
+     * @param mainClusterId the main store's cluster ID
      */
     public CatalogStore(
-            CatalogRows rows, long homeId, Supplier<ClusterView> members, Listener listener) {
+            CatalogRows rows,
+            long mainClusterId,
+            Supplier<ClusterView> members,
+            Listener listener) {
         this.rows = rows;
-        this.homeId = homeId;
+        this.mainClusterId = mainClusterId;
         this.members = members;
         this.listener = listener;
-        this.content = new CatalogContent(rows, homeId, listener::keyspaceChanged);
+        this.content = new CatalogContent(rows, mainClusterId, listener::keyspaceChanged);
     }
 
     /** Reads the rows, at the start and after a leader's snapshot. */
     public void load() throws IOException {
         Map<String, ByteString> all = rows.all();
-        ByteString counts = all.remove(COUNTS);
+        ByteString serialsRow = all.remove(SERIALS_KEY);
         CatalogContent loaded = read(all);
         synchronized (this) {
             content = loaded;
             serial = 0;
-            if (counts != null) {
-                CatalogEncoding.In in = new CatalogEncoding.In(counts);
+            if (serialsRow != null) {
+                CatalogEncoding.In in = new CatalogEncoding.In(serialsRow);
                 serial = in.number();
-                knownSerial = Math.max(knownSerial, in.number());
+                highestKnownSerial = Math.max(highestKnownSerial, in.number());
             }
         }
-        listener.replaced();
+        listener.catalogReplaced();
     }
 
     /**
      * Marks every keyspace as an orphan, whose replicas never run, and clears the marks of leaving
-     * members. This follows a restore of the main store. The members may still have their old IDs,
-     * and files that are newer than the restored records, so nothing may touch these files because
-     * of the records. That is also why a deleted keyspace keeps its files until an operator sets a
-     * new time.
+     * members. Call this after a restore of the main store. The members may still have their old
+     * IDs, and files that are newer than the restored records. So the records must not cause any
+     * change to these files. For the same reason, a deleted keyspace keeps its files until an
+     * operator sets a new time.
      */
-    public synchronized void disown() {
+    public synchronized void markAllAsOrphans() {
         for (Keyspace each : List.copyOf(content.keyspaces())) {
-            Keyspace orphan = each.withOrigin(/* isOrphan= */ true, each.origin().learners());
+            Keyspace orphan = each.withLifecycle(/* isOrphan= */ true, each.lifecycle().learners());
             content.put(
                     each.keepUntilMillis() == 0
                             ? orphan
-                            : orphan.with(each.state(), Long.MAX_VALUE));
+                            : orphan.withState(each.state(), Long.MAX_VALUE));
         }
-        List.copyOf(content.leaving())
+        List.copyOf(content.leavingMembers())
                 .forEach(member -> content.setLeaving(member, /* isLeaving= */ false));
     }
 
@@ -121,10 +124,10 @@ public final class CatalogStore implements ExtensionChange {
     }
 
     private CatalogContent read(Map<String, ByteString> all) throws IOException {
-        CatalogContent loaded = new CatalogContent(rows, homeId, listener::keyspaceChanged);
+        CatalogContent loaded = new CatalogContent(rows, mainClusterId, listener::keyspaceChanged);
         for (Map.Entry<String, ByteString> row : all.entrySet()) {
             try {
-                loaded.read(row.getKey(), row.getValue());
+                loaded.loadRow(row.getKey(), row.getValue());
             } catch (IOException e) {
                 throw new IOException(
                         "bucket cluster, key "
@@ -139,45 +142,47 @@ public final class CatalogStore implements ExtensionChange {
 
     @Override
     public synchronized void apply(ByteString bytes) throws RefusedException {
-        CatalogEncoding.Stamped stamped;
+        CatalogEncoding.LoggedChange logged;
         boolean isReplaced;
         try {
-            stamped = CatalogEncoding.decode(bytes);
+            logged = CatalogEncoding.decode(bytes);
             isReplaced =
-                    stamped.change() instanceof CatalogChange.Copy copy
-                            && adopt(copy, stamped.serial());
+                    logged.change() instanceof CatalogChange.Copy copy
+                            && adopt(copy, logged.serial());
         } catch (IOException e) {
             // A member of a later release has proposed a change that this release cannot read.
             // Count it as missed.
-            knownSerial++;
-            writeCounts();
-            listener.compared(CatalogChange.Wish.NOTHING);
+            highestKnownSerial++;
+            writeSerials();
+            listener.serialsDiffer(CatalogChange.WantedReply.NOTHING);
             throw NameRules.refused("this release cannot apply the change: " + e.getMessage());
         }
-        boolean isAheadOfProposer = serial > stamped.serial();
+        boolean isAheadOfProposer = serial > logged.serial();
         serial++;
-        knownSerial = Math.max(knownSerial, stamped.serial()) + 1;
-        writeCounts();
+        highestKnownSerial = Math.max(highestKnownSerial, logged.serial()) + 1;
+        writeSerials();
         if (isReplaced) {
-            listener.replaced();
+            listener.catalogReplaced();
         }
         if (isAheadOfProposer
-                && stamped.change() instanceof CatalogChange.Compare(CatalogChange.Wish wish)) {
-            listener.compared(wish);
+                && logged.change()
+                        instanceof CatalogChange.Compare(CatalogChange.WantedReply wantedReply)) {
+            listener.serialsDiffer(wantedReply);
         } else if (isBehind()) {
-            listener.compared(CatalogChange.Wish.NOTHING);
+            listener.serialsDiffer(CatalogChange.WantedReply.NOTHING);
         }
         int fencesBefore = content.fences().size();
         AccessPolicy policyBefore = content.policy();
-        new CatalogRules(content, members.get()).apply(stamped.change(), serial);
+        new CatalogRules(content, members.get()).apply(logged.change(), serial);
         boolean endsSuspension =
                 isRefusalSuspended
                         && (!content.policy().refusesOlderMembers()
-                                || stamped.change().equals(CatalogChange.Decide.REFUSAL));
+                                || logged.change()
+                                        .equals(CatalogChange.Decide.REFUSE_OLDER_MEMBERS));
         isRefusalSuspended &= !endsSuspension;
         if (endsSuspension
-                || stamped.change() instanceof CatalogChange.Update
-                || stamped.change() instanceof CatalogChange.Leave
+                || logged.change() instanceof CatalogChange.Update
+                || logged.change() instanceof CatalogChange.Leave
                 || !content.policy().equals(policyBefore)
                 || content.fences().size() < fencesBefore) {
             listener.clusterChanged();
@@ -185,12 +190,11 @@ public final class CatalogStore implements ExtensionChange {
     }
 
     /**
-     * Replaces the catalog with a copy, if this member needs it, and returns whether it did. If the
-     * catalog has changed between the making of the copy and its entry in the log, this member
-     * remains behind.
+     * Replaces the catalog with a copy, if this member needs it, and returns whether it did. This
+     * member remains behind if the catalog has changed since the copy was made.
      */
     private boolean adopt(CatalogChange.Copy copy, long copySerial) throws IOException {
-        if (copySerial <= serial && !(copy.isBest() && isBehind())) {
+        if (copySerial <= serial && !(copy.mustAllAdopt() && isBehind())) {
             return false;
         }
         content = read(copy.rows());
@@ -199,34 +203,36 @@ public final class CatalogStore implements ExtensionChange {
                 .forEach(rows::delete);
         copy.rows().forEach(rows::put);
         serial = copySerial;
-        if (copy.isBest()) {
-            knownSerial = copySerial;
+        if (copy.mustAllAdopt()) {
+            highestKnownSerial = copySerial;
         }
         return true;
     }
 
-    private void writeCounts() {
-        rows.put(COUNTS, new CatalogEncoding.Out().numbers(serial, knownSerial).bytes());
+    private void writeSerials() {
+        rows.put(
+                SERIALS_KEY, new CatalogEncoding.Out().numbers(serial, highestKnownSerial).bytes());
     }
 
     /** Returns the bytes to propose for this change. */
     public ByteString encode(CatalogChange change) {
-        return CatalogEncoding.encode(new CatalogEncoding.Stamped(serial(), change));
+        return CatalogEncoding.encode(new CatalogEncoding.LoggedChange(serial(), change));
     }
 
     /** Returns the bytes to propose for a {@link CatalogChange.Copy} of the whole catalog. */
-    public ByteString encodeCopy(boolean isBest) throws IOException {
-        // The count is read together with the rows, which the apply loop may be changing.
+    public ByteString encodeCopy(boolean mustAllAdopt) throws IOException {
+        // The serial is read together with the rows, which the apply loop may be changing.
         Map<String, ByteString> all = new TreeMap<>(rows.all());
-        ByteString counts = all.remove(COUNTS);
-        long count = counts == null ? 0 : new CatalogEncoding.In(counts).number();
+        ByteString serialsRow = all.remove(SERIALS_KEY);
+        long storedSerial = serialsRow == null ? 0 : new CatalogEncoding.In(serialsRow).number();
         return CatalogEncoding.encode(
-                new CatalogEncoding.Stamped(count, new CatalogChange.Copy(all, isBest)));
+                new CatalogEncoding.LoggedChange(
+                        storedSerial, new CatalogChange.Copy(all, mustAllAdopt)));
     }
 
     /** Checks a creation, and returns the keyspace that it would add now. Changes nothing. */
     public synchronized Keyspace preview(CatalogChange.Create change) throws RefusedException {
-        return new CatalogRules(content, members.get()).admit(change);
+        return new CatalogRules(content, members.get()).checkCreation(change);
     }
 
     public synchronized Catalog catalog() {
@@ -252,33 +258,38 @@ public final class CatalogStore implements ExtensionChange {
      * still say "refuse", and the first member to be upgraded again would cut itself off from all
      * others.
      */
-    public synchronized void suspendRefusal() {
+    public synchronized void suspendRefusalOfOlderMembers() {
         isRefusalSuspended = content.policy().refusesOlderMembers();
     }
 
-    /** Whether older members are to be refused as soon as the cluster is known to have none. */
+    /**
+     * Whether the cluster waits for its last older member to be upgraded, and will refuse older
+     * members from then on.
+     */
     @SuppressWarnings("ReferenceEquality") // a catalog is replaced when it changes, and is large
     public synchronized boolean awaitsUpgrade() {
         if (content.policy().refusesOlderMembers()) {
             return isRefusalSuspended;
         }
-        // The controller asks in each of its turns, and the answer takes a look at every keyspace.
+        // The result is cached, because the controller asks in each of its turns, and computing it
+        // reads every keyspace.
         Catalog catalog = content.catalog();
-        if (catalog != examined) {
-            examined = catalog;
-            awaitsUpgrade = catalog.access().awaitsUpgrade();
+        if (catalog != cachedForCatalog) {
+            cachedForCatalog = catalog;
+            cachedAwaitsUpgrade = catalog.access().awaitsUpgrade();
         }
-        return awaitsUpgrade;
+        return cachedAwaitsUpgrade;
     }
 
     public synchronized boolean isLeaving(long memberId) {
-        return content.leaving().contains(memberId);
+        return content.leavingMembers().contains(memberId);
     }
 
-    /** Whether a {@link RouteFence} needs a {@link CatalogChange.Confirm} of this member. */
-    public synchronized boolean awaits(long memberId) {
+    /** Whether a {@link RouteFence} needs a {@link CatalogChange.ConfirmRoutes} of this member. */
+    public synchronized boolean needsConfirmationFrom(long memberId) {
         return !content.fences().isEmpty()
-                && new RouteFenceRules(content, members.get().members().keySet()).awaits(memberId);
+                && new RouteFenceRules(content, members.get().members().keySet())
+                        .needsConfirmationFrom(memberId);
     }
 
     /** Whether the member can work as if there were no keyspaces. */
@@ -288,7 +299,7 @@ public final class CatalogStore implements ExtensionChange {
 
     /** Whether this copy is known to have missed entries. */
     public synchronized boolean isBehind() {
-        return knownSerial > serial;
+        return highestKnownSerial > serial;
     }
 
     /** How many of the catalog's entries this copy has applied or refused. */
@@ -307,11 +318,11 @@ public final class CatalogStore implements ExtensionChange {
                         CatalogRows.of(() -> {
                             throw new IllegalStateException("reading changes no row");
                         }),
-                        /* homeId= */ 0,
+                        /* mainClusterId= */ 0,
                         _ -> {});
         for (Map.Entry<String, ByteString> row : stored.entrySet()) {
-            if (!row.getKey().equals(COUNTS)) {
-                content.read(row.getKey(), row.getValue());
+            if (!row.getKey().equals(SERIALS_KEY)) {
+                content.loadRow(row.getKey(), row.getValue());
             }
         }
         return content.catalog();

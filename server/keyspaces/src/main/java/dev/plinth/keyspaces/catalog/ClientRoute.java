@@ -17,7 +17,7 @@ public record ClientRoute(Kind kind, String name) {
             this.text = text;
         }
 
-        List<String> of(Address address) {
+        List<String> namesIn(Address address) {
             return switch (this) {
                 case PORT ->
                         address.port() == 0 ? List.of() : List.of(Integer.toString(address.port()));
@@ -29,12 +29,13 @@ public record ClientRoute(Kind kind, String name) {
 
     public static List<ClientRoute> of(Address address) {
         return Stream.of(Kind.values())
-                .flatMap(kind -> kind.of(address).stream().map(name -> new ClientRoute(kind, name)))
+                .flatMap(kind ->
+                        kind.namesIn(address).stream().map(name -> new ClientRoute(kind, name)))
                 .toList();
     }
 
     boolean isIn(Address address) {
-        return kind.of(address).contains(name);
+        return kind.namesIn(address).contains(name);
     }
 
     /** Returns this route's key in {@link Catalog#fences}, such as {@code port 2479}. */

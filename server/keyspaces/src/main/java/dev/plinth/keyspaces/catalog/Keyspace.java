@@ -11,9 +11,8 @@ import java.util.stream.Collectors;
  *
  * @param clusterId identifies the group for good; it is never used again
  * @param founderId the member that began the group as its only voter
- * @param assignments maps the ID of each member that has a replica to the ID of its current
- *     replica. Once the keyspace has expired, the keys are the members that have yet to delete its
- *     files
+ * @param assignments maps member IDs to the IDs of their current replicas. Once the keyspace has
+ *     {@linkplain #isExpired expired}, the keys are the members that have yet to delete its files
  * @param keepUntilMillis the time at which a deleted keyspace loses its files; 0 if it is not
  *     deleted, or has expired
  */
@@ -26,11 +25,11 @@ public record Keyspace(
         long founderId,
         Map<Long, Long> assignments,
         long keepUntilMillis,
-        Origin origin) {
+        LifecycleFacts lifecycle) {
     /** What operators see in place of the state of a keyspace that {@link #isMissing}. */
     public static final String MISSING = "missing";
 
-    /** Only an active keyspace serves clients, and a deleted one has no replicas that run. */
+    /** Only an active keyspace serves clients. A deleted one has no running replicas. */
     public enum State {
         CREATING,
         ACTIVE,
@@ -40,20 +39,21 @@ public record Keyspace(
     /**
      * The facts about a keyspace's past that a restore or an undelete needs.
      *
-     * @param wasActive whether its creation has succeeded
-     * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
+     * @param wasActive whether the keyspace's creation has succeeded
+     * @param keepReplacedMillis if this keyspace replaces another one, how long the other one's
+     *     files are kept
      * @param isOrphan whether the main store was restored without this keyspace's replicas
      * @param learners the members with an assignment that were learners when it was last deleted
      * @param unconfirmed the members with an assignment whose replicas may have no vote. A {@link
-     *     CatalogChange.Vote} takes a member out of this set
+     *     CatalogChange.ConfirmVoter} takes a member out of this set
      */
-    public record Origin(
+    public record LifecycleFacts(
             boolean wasActive,
             long keepReplacedMillis,
             boolean isOrphan,
             Set<Long> learners,
             Set<Long> unconfirmed) {
-        public Origin {
+        public LifecycleFacts {
             learners = Set.copyOf(learners);
             unconfirmed = Set.copyOf(unconfirmed);
         }
@@ -82,7 +82,7 @@ public record Keyspace(
                 founderId,
                 assignments,
                 keepUntilMillis,
-                new Origin(
+                new LifecycleFacts(
                         /* wasActive= */ state != State.CREATING,
                         /* keepReplacedMillis= */ 0,
                         /* isOrphan= */ false,
@@ -96,10 +96,10 @@ public record Keyspace(
      * restore or delete it.
      */
     public boolean isOrphan() {
-        return origin.isOrphan();
+        return lifecycle.isOrphan();
     }
 
-    /** Whether it should serve, but has not been restored together with the main store. */
+    /** Whether this keyspace should serve but cannot: it is an orphan, and is not deleted. */
     public boolean isMissing() {
         return isOrphan() && state != State.DELETED;
     }
@@ -109,14 +109,14 @@ public record Keyspace(
         return state == State.DELETED && keepUntilMillis == 0;
     }
 
-    Keyspace with(State newState, long newKeepUntilMillis) {
-        Origin past =
-                new Origin(
-                        origin.wasActive() || newState == State.ACTIVE,
-                        origin.keepReplacedMillis(),
-                        origin.isOrphan(),
-                        origin.learners(),
-                        origin.unconfirmed());
+    Keyspace withState(State newState, long newKeepUntilMillis) {
+        LifecycleFacts newLifecycle =
+                new LifecycleFacts(
+                        lifecycle.wasActive() || newState == State.ACTIVE,
+                        lifecycle.keepReplacedMillis(),
+                        lifecycle.isOrphan(),
+                        lifecycle.learners(),
+                        lifecycle.unconfirmed());
         return new Keyspace(
                 name,
                 clusterId,
@@ -126,18 +126,18 @@ public record Keyspace(
                 founderId,
                 assignments,
                 newKeepUntilMillis,
-                past);
+                newLifecycle);
     }
 
-    Keyspace withOrigin(boolean isOrphan, Set<Long> learners) {
-        return withOrigin(isOrphan, learners, origin.unconfirmed());
+    Keyspace withLifecycle(boolean isOrphan, Set<Long> learners) {
+        return withLifecycle(isOrphan, learners, lifecycle.unconfirmed());
     }
 
     Keyspace withUnconfirmed(Set<Long> unconfirmed) {
-        return withOrigin(origin.isOrphan(), origin.learners(), unconfirmed);
+        return withLifecycle(lifecycle.isOrphan(), lifecycle.learners(), unconfirmed);
     }
 
-    private Keyspace withOrigin(boolean isOrphan, Set<Long> learners, Set<Long> unconfirmed) {
+    private Keyspace withLifecycle(boolean isOrphan, Set<Long> learners, Set<Long> unconfirmed) {
         return new Keyspace(
                 name,
                 clusterId,
@@ -147,15 +147,15 @@ public record Keyspace(
                 founderId,
                 assignments,
                 keepUntilMillis,
-                new Origin(
-                        origin.wasActive(),
-                        origin.keepReplacedMillis(),
+                new LifecycleFacts(
+                        lifecycle.wasActive(),
+                        lifecycle.keepReplacedMillis(),
                         isOrphan,
                         learners,
                         unconfirmed));
     }
 
-    Keyspace with(Address newAddress, long newQuotaBytes) {
+    Keyspace withSettings(Address newAddress, long newQuotaBytes) {
         return new Keyspace(
                 name,
                 clusterId,
@@ -165,7 +165,7 @@ public record Keyspace(
                 founderId,
                 assignments,
                 keepUntilMillis,
-                origin);
+                lifecycle);
     }
 
     /**
@@ -184,7 +184,7 @@ public record Keyspace(
                 /* keepUntilMillis= */ 0);
     }
 
-    Keyspace with(Map<Long, Long> newAssignments) {
+    Keyspace withAssignments(Map<Long, Long> newAssignments) {
         return new Keyspace(
                 name,
                 clusterId,
@@ -194,6 +194,6 @@ public record Keyspace(
                 founderId,
                 newAssignments,
                 keepUntilMillis,
-                origin);
+                lifecycle);
     }
 }

@@ -8,20 +8,24 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Checks the names of keyspaces, and their ports, server names and client names. */
+/**
+ * Checks the names of keyspaces, and the addresses by which clients select them: a port, TLS server
+ * names, and client names (from the clients' certificates).
+ */
 public final class NameRules {
     /**
-     * The limit for all names in one address. It keeps a copy of the whole catalog small enough for
-     * one log entry.
+     * The limit for the total size of the names in one address. It keeps a copy of the whole
+     * catalog small enough for one log entry.
      */
     private static final int ADDRESS_BYTES_MAX = 1024;
 
     private static final int PORT_MAX = 65_535;
     private static final int HOST_LENGTH_MAX = 253;
     private static final int QUOTED_LENGTH_MAX = 100;
-    private static final Pattern LABEL = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
+    private static final Pattern KEYSPACE_NAME =
+            Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
     private static final Pattern HOST_LABEL = Pattern.compile("[-_a-z0-9]{1,63}");
-    private static final Pattern NUMBERS = Pattern.compile("[0-9.]+");
+    private static final Pattern DIGITS_AND_DOTS = Pattern.compile("[0-9.]+");
     private static final Pattern CONTROL = Pattern.compile("[\\x00-\\x1f\\x7f-\\x9f]");
 
     private NameRules() {}
@@ -30,7 +34,7 @@ public final class NameRules {
         if (name.equals(Catalog.MAIN)) {
             throw refused("the name \"main\" stands for the cluster's own store");
         }
-        if (!LABEL.matcher(name).matches()) {
+        if (!KEYSPACE_NAME.matcher(name).matches()) {
             throw refused(
                     quoted(name)
                             + " is no name for a keyspace: use up to 63 lower-case letters, digits"
@@ -42,7 +46,9 @@ public final class NameRules {
         if (address.port() < 0 || address.port() > PORT_MAX) {
             throw refused("port " + address.port() + " is not between 1 and " + PORT_MAX);
         }
-        int bytes = checkList(address.serverNames()) + checkList(address.clientNames());
+        int bytes =
+                checkDistinctAndCountBytes(address.serverNames())
+                        + checkDistinctAndCountBytes(address.clientNames());
         if (bytes > ADDRESS_BYTES_MAX) {
             throw refused(
                     "the server names and client names have "
@@ -51,7 +57,7 @@ public final class NameRules {
                             + ADDRESS_BYTES_MAX);
         }
         for (String name : address.serverNames()) {
-            if (NUMBERS.matcher(name).matches() || name.contains(":")) {
+            if (DIGITS_AND_DOTS.matcher(name).matches() || name.contains(":")) {
                 throw refused(
                         quoted(name)
                                 + " is no server name: TLS clients send neither IP addresses nor ports");
@@ -74,7 +80,7 @@ public final class NameRules {
     }
 
     /** Refuses a list with duplicates, and returns the total size of the names in bytes. */
-    private static int checkList(List<String> names) throws RefusedException {
+    private static int checkDistinctAndCountBytes(List<String> names) throws RefusedException {
         HashSet<String> seen = new HashSet<>();
         int bytes = 0;
         for (String name : names) {
@@ -90,7 +96,7 @@ public final class NameRules {
      * Refuses {@code wanted} if a connection could match both it and {@code other}, which is the
      * address of the store named {@code owner}.
      */
-    public static void checkApart(Address wanted, Address other, String owner)
+    public static void checkNoConflict(Address wanted, Address other, String owner)
             throws RefusedException {
         if (wanted.port() != 0 && wanted.port() == other.port()) {
             throw refused("port " + wanted.port() + " belongs to " + quoted(owner));
@@ -132,6 +138,6 @@ public final class NameRules {
     }
 
     static RefusedException refused(String reason) {
-        return RefusedException.unmapped(reason);
+        return RefusedException.withUnknownStatus(reason);
     }
 }

@@ -17,7 +17,7 @@ public final class ReplicaIds {
         return replicaId + (1L << MEMBER_BITS);
     }
 
-    public static boolean isOn(long replicaId, long memberId) {
+    public static boolean isOnMember(long replicaId, long memberId) {
         return ((replicaId ^ memberId) & MEMBER_MASK) == 0;
     }
 

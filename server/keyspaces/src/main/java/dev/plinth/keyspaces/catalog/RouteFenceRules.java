@@ -46,12 +46,14 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
     /**
      * Fences each route that an entry has given to another store.
      *
-     * @param before the {@link #owners} before the entry with this serial
+     * @param before the {@link #owners} before the entry
+     * @param serial the entry's position among all changes of the catalog
      */
     void fenceMoved(Map<ClientRoute, Long> before, long serial) {
         before.forEach((route, former) -> {
             long owner = owner(route);
-            // A restore changes the cluster ID, but keeps the lineage, and so moves no route.
+            // A restore changes the cluster ID, but Lineage recognizes the new ID as the same
+            // keyspace. So a restore moves no route.
             if (owner != NOBODY && !Lineage.isSame(owner, former)) {
                 content.setFence(route.key(), new RouteFence(serial, members));
             }
@@ -65,17 +67,19 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
      * different keyspaces remain, nobody owns the route.
      */
     private long owner(ClientRoute route) {
-        if (route.isIn(content.main())) {
+        if (route.isIn(content.mainAddress())) {
             return MAIN;
         }
-        List<Keyspace> listing =
+        List<Keyspace> withRoute =
                 content.keyspaces().stream().filter(each -> route.isIn(each.address())).toList();
-        if (listing.isEmpty()) {
+        if (withRoute.isEmpty()) {
+            // A name that no keyspace has leads to the main store, unless it is retired, which
+            // means that it used to lead to a keyspace. An unused port leads nowhere.
             return route.kind() == ClientRoute.Kind.PORT || content.isRetired(route)
                     ? NOBODY
                     : MAIN;
         }
-        List<Keyspace> live = prefer(listing, each -> each.state() != State.DELETED);
+        List<Keyspace> live = prefer(withRoute, each -> each.state() != State.DELETED);
         List<Keyspace> chosen = prefer(live, each -> NameRules.hasOnlyClientNames(each.address()));
         long first = chosen.getFirst().clusterId();
         return chosen.stream().allMatch(each -> Lineage.isSame(each.clusterId(), first))
@@ -93,24 +97,24 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
      * Records a member's confirmation in the fences. They also stop waiting for members that have
      * left.
      */
-    void confirm(CatalogChange.Confirm change) {
+    void confirm(CatalogChange.ConfirmRoutes change) {
         Map.copyOf(content.fences())
                 .forEach((key, fence) -> {
-                    Set<Long> awaited = new HashSet<>(fence.members());
+                    Set<Long> awaited = new HashSet<>(fence.awaitedMembers());
                     awaited.retainAll(members);
                     if (fence.serial() <= change.serial()) {
                         awaited.remove(change.memberId());
                     }
-                    if (!awaited.equals(fence.members())) {
+                    if (!awaited.equals(fence.awaitedMembers())) {
                         content.setFence(key, new RouteFence(fence.serial(), awaited));
                     }
                 });
     }
 
     /** Whether a confirmation of this member would change anything. */
-    boolean awaits(long memberId) {
+    boolean needsConfirmationFrom(long memberId) {
         return content.fences().values().stream()
-                .map(RouteFence::members)
+                .map(RouteFence::awaitedMembers)
                 .anyMatch(awaited -> awaited.contains(memberId) || !members.containsAll(awaited));
     }
 }

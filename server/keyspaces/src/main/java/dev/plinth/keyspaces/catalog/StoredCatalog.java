@@ -31,12 +31,12 @@ public final class StoredCatalog {
      * @param root the root bucket of the database
      */
     public static Catalog read(Bucket root) throws IOException {
-        return load(root, /* homeId= */ 0).catalog();
+        return load(root, /* mainClusterId= */ 0).catalog();
     }
 
     /**
-     * Returns the keyspaces that are not deleted, sorted by name. Of the two that share a name
-     * during a restore, it returns the active one.
+     * Returns the keyspaces that are not deleted, sorted by name. During a restore, two keyspaces
+     * share a name, and only the active one is returned.
      */
     public static List<Keyspace> live(Catalog catalog) {
         return catalog.keyspaces().stream()
@@ -50,28 +50,29 @@ public final class StoredCatalog {
      * keyspace gets its new cluster ID. The other keyspaces become orphans, which have no replicas
      * until an operator restores them.
      *
-     * @param homeId the cluster ID of the restored main store
+     * @param mainClusterId the cluster ID of the restored main store
      * @param members the IDs of the restored cluster's members. Each gets a replica of each
      *     restored keyspace, whose replica ID is the member's ID
-     * @param successors the new cluster IDs of the restored keyspaces, by their old ones
+     * @param newClusterIds the new cluster IDs of the restored keyspaces, by their old ones
      */
     public static void restore(
-            Bucket root, long homeId, Set<Long> members, Map<Long, Long> successors)
+            Bucket root, long mainClusterId, Set<Long> members, Map<Long, Long> newClusterIds)
             throws IOException {
-        CatalogStore store = load(root, homeId);
-        store.disown();
+        CatalogStore store = load(root, mainClusterId);
+        store.markAllAsOrphans();
         Catalog before = store.catalog();
         CatalogContent content = store.content();
         for (Keyspace each : before.keyspaces()) {
-            Long successor = successors.get(each.clusterId());
-            if (successor != null) {
+            Long newClusterId = newClusterIds.get(each.clusterId());
+            if (newClusterId != null) {
                 content.remove(each.clusterId());
-                content.put(each.restoredAs(successor, members));
+                content.put(each.restoredAs(newClusterId, members));
             } else if (each.state() == State.CREATING) {
-                // Nobody will end this creation, and it would block a restore under its name. So
-                // make the orphan active, or drop it if an active keyspace has that name.
+                // The restored cluster will never finish creating this keyspace, and its record
+                // would block a restore under that name. So make the orphan active, or drop it if
+                // an active keyspace has the name.
                 if (each.equals(before.byName(each.name()))) {
-                    content.put(each.with(State.ACTIVE, /* newKeepUntilMillis= */ 0));
+                    content.put(each.withState(State.ACTIVE, /* newKeepUntilMillis= */ 0));
                 } else {
                     content.remove(each.clusterId());
                 }
@@ -79,12 +80,12 @@ public final class StoredCatalog {
         }
     }
 
-    private static CatalogStore load(Bucket root, long homeId) throws IOException {
+    private static CatalogStore load(Bucket root, long mainClusterId) throws IOException {
         ClusterView noMembers = new ClusterView(new TreeMap<>(), Set.of(), null, null);
         CatalogStore store =
                 new CatalogStore(
                         new Rows(root.bucket(SchemaBucket.CLUSTER.nameBytes())),
-                        homeId,
+                        mainClusterId,
                         () -> noMembers,
                         new NoListener());
         store.load();
@@ -128,9 +129,9 @@ public final class StoredCatalog {
         public void clusterChanged() {}
 
         @Override
-        public void replaced() {}
+        public void catalogReplaced() {}
 
         @Override
-        public void compared(CatalogChange.Wish wish) {}
+        public void serialsDiffer(CatalogChange.WantedReply wantedReply) {}
     }
 }

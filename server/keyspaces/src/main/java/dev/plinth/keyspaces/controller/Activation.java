@@ -14,11 +14,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the catalog which replicas of one keyspace are voters of its raft group. The group begins
- * with one voter, on the member that creates the keyspace: the <em>founder</em>. For a new
- * keyspace, this class proposes the activation once the replicas vote, or the deletion if the
- * creation can never finish. For an active keyspace, it confirms this member's vote, on which a
- * later undelete relies.
+ * Activates a new keyspace in the catalog, and afterwards confirms its voters there.
+ *
+ * <p>A keyspace's raft group begins with one voter, on the member that creates it: the
+ * <em>founder</em>. Once the other replicas have become voters, this class proposes the activation.
+ * If the creation can never finish, it proposes the deletion instead. For an active keyspace, it
+ * confirms that this member's replica is a voter. A later undelete relies on that.
  */
 final class Activation {
     /**
@@ -27,7 +28,7 @@ final class Activation {
      */
     private static final long NON_FOUNDER_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    /** How long a restore waits for the last voters before it ends without them. */
+    /** How long a restore waits for the last voters before it is activated without them. */
     private static final long MISSING_VOTERS_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /**
@@ -36,13 +37,13 @@ final class Activation {
     private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     /** How long the members keep the files of a creation that was given up. */
-    private static final long KEEP_MILLIS = TimeUnit.HOURS.toMillis(24);
+    private static final long KEEP_FILES_MILLIS = TimeUnit.HOURS.toMillis(24);
 
     private final ControllerContext context;
     private final PendingOperations operations;
 
     /** Since when the group has had enough voters for the activation; null if it has too few. */
-    private @Nullable Long completeSinceNanos;
+    private @Nullable Long enoughVotersSinceNanos;
 
     /**
      * Since when the founder or most voters have been gone from the cluster; null if they are not.
@@ -58,7 +59,7 @@ final class Activation {
      * Returns the voters of the cluster that are not leaving it, and whose replicas are not yet
      * voters of the group.
      */
-    static List<ClusterMember> missing(
+    static List<ClusterMember> missingVoters(
             ControllerContext context, Keyspace keyspace, GroupView group) {
         return context.main().members().list().stream()
                 .filter(member -> !member.isLearner() && !context.store().isLeaving(member.id()))
@@ -75,7 +76,7 @@ final class Activation {
      * @param replica null unless this member's replica runs
      * @param isDefective whether this member's replica needs a repair
      */
-    boolean step(Keyspace keyspace, @Nullable Replica replica, boolean isDefective) {
+    boolean activateOrGiveUp(Keyspace keyspace, @Nullable Replica replica, boolean isDefective) {
         if (keyspace.state() != Keyspace.State.CREATING || !context.catalogSync().isCurrent()) {
             return false;
         }
@@ -83,31 +84,33 @@ final class Activation {
         // Null until the replica has caught up and announced itself in its group.
         List<ClusterMember> missing =
                 replica != null && replica.isAnnounced()
-                        ? missing(context, keyspace, context.state().group(replica))
+                        ? missingVoters(context, keyspace, context.state().group(replica))
                         : null;
         if (replica != null
                 && missing != null
-                && (missing.isEmpty() || mayEndWithout(missing, keyspace))
+                && (missing.isEmpty() || mayActivateWithout(missing, keyspace))
                 && keepsMajority(replica)) {
-            completeSinceNanos = completeSinceNanos == null ? operations.now() : completeSinceNanos;
+            enoughVotersSinceNanos =
+                    enoughVotersSinceNanos == null ? operations.nowNanos() : enoughVotersSinceNanos;
             long waitNanos =
                     (isFounder ? 0 : NON_FOUNDER_WAIT_NANOS)
                             + (missing.isEmpty() ? 0 : MISSING_VOTERS_WAIT_NANOS);
-            // If the time is not over, isOver sets a timer, so that this method is called again.
-            if (!operations.isOver(completeSinceNanos + waitNanos)) {
+            // If the time is not reached yet, this sets a timer, so that the method is called
+            // again.
+            if (!operations.isDueElseSetTimer(enoughVotersSinceNanos + waitNanos)) {
                 return false;
             }
             operations.propose(
                     new CatalogChange.Activate(keyspace.clusterId(), context.clock().wallMillis()));
             return true;
         }
-        completeSinceNanos = null;
+        enoughVotersSinceNanos = null;
         if ((isFounder && isDefective) || isAbandoned(keyspace, replica)) {
             operations.log().warn("giving up a creation, because its first replicas are gone");
             operations.propose(
                     new CatalogChange.Delete(
                             keyspace.clusterId(),
-                            context.keepUntil(KEEP_MILLIS),
+                            context.keepUntilMillis(KEEP_FILES_MILLIS),
                             /* isOnlyIfCreating= */ true));
             return true;
         }
@@ -115,9 +118,8 @@ final class Activation {
     }
 
     /**
-     * Whether most of the group's voters are on members that stay in the cluster. They may not be,
-     * because the removal of a member does not wait for a group that is being created and has no
-     * leader.
+     * Whether most of the group's voters are on members that stay in the cluster. This can be
+     * false: while a new group has no leader, members are removed without waiting for that group.
      */
     private boolean keepsMajority(Replica replica) {
         return hasMajority(context.state().group(replica), stayingMemberIds());
@@ -130,35 +132,36 @@ final class Activation {
     }
 
     /**
-     * Whether this is a restore that may end without the missing members. A restore needs only most
-     * voters, and the others join its group when they are back. But it waits for a member that has
-     * an assignment (a replica ID in the catalog), because the catalog then counts on its vote.
+     * Whether this is a restore that may be activated without the missing members. A restore needs
+     * only most voters, and the others join its group when they are back. But it waits for a member
+     * that has an assignment (a replica ID in the catalog), because the catalog then counts on that
+     * member's vote.
      */
-    private boolean mayEndWithout(List<ClusterMember> missing, Keyspace keyspace) {
+    private boolean mayActivateWithout(List<ClusterMember> missing, Keyspace keyspace) {
         // This is a restore if an active keyspace already has the same name.
         Keyspace serving = context.store().catalog().byName(keyspace.name());
-        int staying =
+        int stayingVoterCount =
                 (int)
                         context.main().members().confState().voters().stream()
                                 .filter(id -> !context.store().isLeaving(id))
                                 .count();
         return serving != null
                 && serving.state() == Keyspace.State.ACTIVE
-                && Quorum.isMajority(staying - missing.size(), staying)
+                && Quorum.isMajority(stayingVoterCount - missing.size(), stayingVoterCount)
                 && missing.stream()
                         .noneMatch(member -> keyspace.assignments().containsKey(member.id()));
     }
 
     /**
-     * Proposes a {@link CatalogChange.Vote} if the catalog needs one. A new voter confirms its own
-     * vote, and the leader reports that former members no longer vote. This only reads what the
-     * replica knows, so a quiescent group does not wake.
+     * Proposes a {@link CatalogChange.ConfirmVoter} if the catalog needs one. A new voter reports
+     * that it is a voter, and the leader reports that former members no longer are. This only reads
+     * what the replica knows, so a quiescent group does not wake.
      */
-    void confirmVote(Keyspace keyspace, Replica replica) {
+    void confirmVoterIfNeeded(Keyspace keyspace, Replica replica) {
         Set<Long> members = context.main().members().members().keySet();
-        boolean isUnconfirmed = keyspace.origin().unconfirmed().contains(context.memberId());
-        // A Vote is needed only if this member's vote is unconfirmed, or a former member still has
-        // an assignment.
+        boolean isUnconfirmed = keyspace.lifecycle().unconfirmed().contains(context.memberId());
+        // A ConfirmVoter is needed only if this member's vote is unconfirmed, or a former member
+        // still has an assignment.
         if ((!isUnconfirmed && members.containsAll(keyspace.assignments().keySet()))
                 || !replica.isAnnounced()) {
             return;
@@ -169,12 +172,13 @@ final class Activation {
                 && group.voters().contains(replica.id())
                 && group.voters().stream().allMatch(id -> isOnAny(id, staying))) {
             operations.propose(
-                    new CatalogChange.Vote(keyspace.clusterId(), context.memberId(), replica.id()));
+                    new CatalogChange.ConfirmVoter(
+                            keyspace.clusterId(), context.memberId(), replica.id()));
         }
     }
 
     private static boolean isOnAny(long replicaId, Collection<Long> members) {
-        return members.stream().anyMatch(member -> ReplicaIds.isOn(replicaId, member));
+        return members.stream().anyMatch(member -> ReplicaIds.isOnMember(replicaId, member));
     }
 
     /**
@@ -189,8 +193,9 @@ final class Activation {
             abandonedSinceNanos = null;
             return false;
         }
-        abandonedSinceNanos = abandonedSinceNanos == null ? operations.now() : abandonedSinceNanos;
-        return operations.isOver(abandonedSinceNanos + ABANDONED_NANOS);
+        abandonedSinceNanos =
+                abandonedSinceNanos == null ? operations.nowNanos() : abandonedSinceNanos;
+        return operations.isDueElseSetTimer(abandonedSinceNanos + ABANDONED_NANOS);
     }
 
     /**

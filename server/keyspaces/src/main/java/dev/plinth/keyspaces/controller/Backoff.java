@@ -12,7 +12,7 @@ final class Backoff {
     private long nextNanos = FIRST_NANOS;
 
     /** Returns the pause before this retry, and doubles the following one. */
-    long next() {
+    long nextPauseNanos() {
         long nanos = nextNanos;
         nextNanos = Math.min(MAX_NANOS, 2 * nanos);
         return nanos;

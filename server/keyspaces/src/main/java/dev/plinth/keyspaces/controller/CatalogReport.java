@@ -16,9 +16,11 @@ import org.jspecify.annotations.Nullable;
  * @param serial how many entries its copy of the catalog has seen
  * @param wallMillis what its clock shows
  * @param followsPolicy whether it enforces the access policy, which release 0.4.0 does not
- * @param files whether it could run the keyspace in question again, if that is deleted
- * @param group null unless a replica of the keyspace in question serves there
- * @param wantsEnd whether that replica waits for its {@link StopCheck}; false for release 0.4.0
+ * @param files the state of its files of the requested keyspace, if that keyspace is deleted
+ * @param group how its replica of the requested keyspace sees the raft group; null if no such
+ *     replica serves there
+ * @param wantsStop whether that replica wants to stop, and waits for its {@link StopCheck}; false
+ *     for release 0.4.0
  */
 public record CatalogReport(
         long memberId,
@@ -28,10 +30,13 @@ public record CatalogReport(
         boolean followsPolicy,
         FileState files,
         @Nullable GroupView group,
-        boolean wantsEnd) {
+        boolean wantsStop) {
     /** What a member knows about its files of a deleted keyspace. */
     public enum FileState {
-        /** Also stands for a member of release 0.4.0, which does not tell. */
+        /**
+         * The files are intact. This is also assumed for a member of release 0.4.0, which does not
+         * report their state.
+         */
         USABLE,
 
         /** They are missing or damaged, or are not those of the assigned replica. */
@@ -61,7 +66,7 @@ public record CatalogReport(
             json.add("learners", array(group.learners()));
             json.add("removed", array(group.removed()));
         }
-        if (wantsEnd) {
+        if (wantsStop) {
             json.addProperty("wantsEnd", true);
         }
         return json.toString();

@@ -17,69 +17,76 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all other members say about their catalog, their clock, and their replica of at most one
- * keyspace. It also says why a member is silent, because an operator's change may have to be
- * refused for that. It wakes no group.
+ * The reports of all other members about their catalog of keyspaces, their clock, and optionally
+ * their replica of one keyspace. A member without a report is <em>silent</em>. The survey keeps the
+ * reason, so that it can explain why an operator's change is refused. Collecting the reports wakes
+ * no idle raft group.
  *
  * <p>Hundreds of keyspaces may make a survey at once, so a report is small. The package {@code
  * membership} has a survey of all groups instead.
  *
- * @param silences for each member without a report, its name and the reason
+ * @param silentMembers for each member without a report, its name and the reason
  */
-record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
-    static final CatalogSurvey NOBODY = new CatalogSurvey(List.of(), List.of());
+record CatalogSurvey(List<CatalogReport> reports, List<String> silentMembers) {
+    static final CatalogSurvey EMPTY = new CatalogSurvey(List.of(), List.of());
 
     /**
      * Asks all other members about the keyspace with this cluster ID, or about none with 0. The
      * result never fails: a member that cannot be asked counts as silent.
      */
-    static CompletionStage<CatalogSurvey> make(MainStore main, CatalogPeers peers, long clusterId) {
-        return make(main, peers, clusterId, new CompletableFuture<>());
+    static CompletionStage<CatalogSurvey> collect(
+            MainStore main, CatalogPeers peers, long clusterId) {
+        return collect(main, peers, clusterId, new CompletableFuture<>());
     }
 
     /** The members that have not responded when {@code timeout} completes count as silent. */
-    static CompletionStage<CatalogSurvey> make(
+    static CompletionStage<CatalogSurvey> collect(
             MainStore main, CatalogPeers peers, long clusterId, CompletionStage<Void> timeout) {
-        CompletionStage<CatalogSurvey> all = CompletableFuture.completedStage(NOBODY);
+        CompletionStage<CatalogSurvey> all = CompletableFuture.completedStage(EMPTY);
         for (ClusterMember member : main.members().list()) {
             if (member.id() != main.memberId()) {
-                CompletionStage<CatalogSurvey> late =
-                        timeout.thenApply(_ -> silence(member, "does not respond"));
-                CompletionStage<CatalogSurvey> said =
-                        ask(main, peers, clusterId, member, 0).applyToEither(late, it -> it);
-                all = all.thenCombine(said, CatalogSurvey::plus);
+                CompletionStage<CatalogSurvey> afterTimeout =
+                        timeout.thenApply(_ -> ofSilentMember(member, "does not respond"));
+                CompletionStage<CatalogSurvey> response =
+                        ask(main, peers, clusterId, member, 0)
+                                .applyToEither(afterTimeout, it -> it);
+                all = all.thenCombine(response, CatalogSurvey::plus);
             }
         }
         return all;
     }
 
-    /** Asks one member. It tries the member's peer URLs in turn, from the index {@code url} on. */
+    /** Asks one member. It tries the member's peer URLs in turn, beginning at {@code urlIndex}. */
     static CompletionStage<CatalogSurvey> ask(
-            MainStore main, CatalogPeers peers, long clusterId, ClusterMember member, int url) {
-        if (url == member.peerUrls().size()) {
-            return CompletableFuture.completedStage(silence(member, "does not respond"));
+            MainStore main,
+            CatalogPeers peers,
+            long clusterId,
+            ClusterMember member,
+            int urlIndex) {
+        if (urlIndex == member.peerUrls().size()) {
+            return CompletableFuture.completedStage(ofSilentMember(member, "does not respond"));
         }
-        return peers.ask(member.peerUrls().get(url), clusterId)
-                .thenApply(response -> read(main, member, response))
-                .exceptionallyCompose(_ -> ask(main, peers, clusterId, member, url + 1));
+        return peers.ask(member.peerUrls().get(urlIndex), clusterId)
+                .thenApply(response -> parseResponse(main, member, response))
+                .exceptionallyCompose(_ -> ask(main, peers, clusterId, member, urlIndex + 1));
     }
 
-    private static CatalogSurvey read(
+    private static CatalogSurvey parseResponse(
             MainStore main, ClusterMember member, CatalogPeers.Response response) {
         if (response.status() == 404) {
-            return silence(member, "is an etcd, or a Plinth without keyspaces");
+            return ofSilentMember(member, "is an etcd, or a Plinth without keyspaces");
         }
         CatalogReport report =
                 response.status() == 200 ? CatalogReport.parse(response.text()) : null;
         if (report == null) {
-            return silence(member, "is not ready (HTTP status " + response.status() + ")");
+            return ofSilentMember(member, "is not ready (HTTP status " + response.status() + ")");
         }
         return report.memberId() == member.id() && report.clusterId() == main.clusterId()
                 ? new CatalogSurvey(List.of(report), List.of())
-                : silence(member, "does not respond: another member has its peer URL");
+                : ofSilentMember(member, "does not respond: another member has its peer URL");
     }
 
-    private static CatalogSurvey silence(ClusterMember member, String reason) {
+    private static CatalogSurvey ofSilentMember(ClusterMember member, String reason) {
         return new CatalogSurvey(List.of(), List.of(describe(member) + " " + reason));
     }
 
@@ -97,11 +104,14 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
     private CatalogSurvey plus(CatalogSurvey more) {
         return new CatalogSurvey(
                 Stream.concat(reports.stream(), more.reports.stream()).toList(),
-                Stream.concat(silences.stream(), more.silences.stream()).toList());
+                Stream.concat(silentMembers.stream(), more.silentMembers.stream()).toList());
     }
 
-    /** Describes each member that is not known to follow the catalog's policy. */
-    List<String> olderOrSilent(MainStore main) {
+    /**
+     * Describes each member that may ignore the catalog's access policy, because it runs release
+     * 0.4.0 or is silent.
+     */
+    List<String> describeOlderOrSilentMembers(MainStore main) {
         Set<Long> older =
                 reports.stream()
                         .filter(report -> !report.followsPolicy())
@@ -111,7 +121,7 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
                         main.members().list().stream()
                                 .filter(member -> older.contains(member.id()))
                                 .map(member -> describe(member) + " runs Plinth 0.4.0"),
-                        silences.stream())
+                        silentMembers.stream())
                 .toList();
     }
 
@@ -124,17 +134,19 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
      * Returns the view of a leader that has a majority without this member's replica; null if there
      * is none. Such a leader has all committed entries, so this member's files are not needed.
      */
-    @Nullable GroupView leaderWithout(long ownId) {
-        return groups().filter(group -> leadsWithout(group, ownId)).findFirst().orElse(null);
+    @Nullable GroupView leaderWithMajorityWithout(long ownReplicaId) {
+        return groups().filter(group -> leadsMajorityWithout(group, ownReplicaId))
+                .findFirst()
+                .orElse(null);
     }
 
-    private boolean leadsWithout(GroupView leader, long ownId) {
+    private boolean leadsMajorityWithout(GroupView leader, long ownReplicaId) {
         LongPredicate follows =
                 id ->
-                        groups().anyMatch(it ->
-                                it.replicaId() == id && it.leaderId() == leader.replicaId());
+                        groups().anyMatch(group ->
+                                group.replicaId() == id && group.leaderId() == leader.replicaId());
         return leader.leaderId() == leader.replicaId()
-                && new ReplicaRemovalRules(leader.voters(), follows).isDispensable(ownId);
+                && new ReplicaRemovalRules(leader.voters(), follows).isDispensable(ownReplicaId);
     }
 
     /**
@@ -153,10 +165,11 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
     }
 
     /**
-     * Lengthens a time to keep files by as much as this member's clock is behind the median of all
-     * clocks, because the others decide when that time is over.
+     * Extends {@code keepMillis}, the time to keep files, by how far this member's clock is behind
+     * the median of all clocks. The reason is that the clocks of the majority decide when that time
+     * is over.
      */
-    long allowingForLag(long keepMillis, long ownMillis) {
+    long extendByClockLag(long keepMillis, long ownMillis) {
         List<Long> clocks =
                 Stream.concat(Stream.of(ownMillis), reports.stream().map(CatalogReport::wallMillis))
                         .sorted()
@@ -166,28 +179,28 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
         return kept + Math.clamp(lagMillis, 0, Long.MAX_VALUE - kept);
     }
 
-    /** Why there is no {@link #leaderWithout}, for an operator. */
-    String obstacle() {
+    /** Why there is no {@link #leaderWithMajorityWithout}, for an operator. */
+    String whyNoLeader() {
         List<String> parts = new ArrayList<>();
         parts.add(
-                silences.isEmpty() && groups().findAny().isEmpty()
+                silentMembers.isEmpty() && groups().findAny().isEmpty()
                         ? "no other member serves the keyspace; if its files are gone everywhere, restore it from a snapshot, or delete it"
                         : "the other replicas have no leader with a majority");
-        parts.addAll(silences);
+        parts.addAll(silentMembers);
         return String.join("; ", parts);
     }
 
     /**
-     * Returns a replica ID that this member has never had in the keyspace. The group is asked too,
-     * because a restore may have taken the catalog back.
+     * Returns a replica ID that this member has never had in the keyspace. It also considers the
+     * IDs that the group knows, because a restore may have reset the catalog to an earlier state.
      */
-    long nextId(long memberId, List<Long> ownIds) {
+    long unusedReplicaId(long memberId, List<Long> ownIds) {
         Stream<Long> known =
                 groups().flatMap(it -> Stream.of(it.voters(), it.learners(), it.removed()))
                         .flatMap(Set::stream);
         long latest = memberId;
         for (long id : Stream.concat(ownIds.stream(), known).toList()) {
-            if (ReplicaIds.isOn(id, memberId)
+            if (ReplicaIds.isOnMember(id, memberId)
                     && ReplicaIds.generation(id, memberId)
                             > ReplicaIds.generation(latest, memberId)) {
                 latest = id;

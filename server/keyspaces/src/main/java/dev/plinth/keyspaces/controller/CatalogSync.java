@@ -12,15 +12,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds out whether this member's catalog has missed log entries, and sends copies to members that
- * have. A member misses entries while it runs an earlier release, for example. Each catalog counts
- * the entries that it has seen ({@link CatalogStore#serial}), and each entry carries the count of
- * its proposer. So a member that applies an entry with a higher count than its own learns that it
- * is <em>behind</em>.
+ * Finds out whether this member's catalog of keyspaces has missed log entries, and sends copies to
+ * members that have. A member misses entries while it runs an earlier release, for example. Each
+ * catalog counts the entries that it has seen. This count is its {@linkplain CatalogStore#serial
+ * serial}, and each entry carries the serial of its proposer. So a member that applies an entry
+ * with a higher serial than its own learns that it is <em>behind</em>.
  *
- * <p>A member proposes its count after its start and after a snapshot. The others also propose
- * their counts whenever a member has started, because a member that has missed all entries runs no
- * controller, and so would not ask.
+ * <p>A member proposes its serial after its start and after a snapshot. That is its <em>check</em>.
+ * The others also propose their serials whenever a member has started. This reaches a member that
+ * has missed all entries: it runs no keyspace controller, and so makes no check.
  */
 final class CatalogSync {
     /** How long the other members get, after a check, to say that this member is behind. */
@@ -50,11 +50,11 @@ final class CatalogSync {
     private boolean isChecked;
     private long checkedNanos;
 
-    /** Whether this member has yet to propose its count, for a member that may be behind. */
-    private boolean owesCount;
+    /** Whether this member has yet to propose its serial, for a member that may be behind. */
+    private boolean mustProposeSerial;
 
     /** Whether another member has asked for a copy that this one has yet to propose. */
-    private boolean owesCopy;
+    private boolean mustProposeCopy;
 
     private int copyRequests;
 
@@ -69,8 +69,8 @@ final class CatalogSync {
     }
 
     /**
-     * Whether the catalog contains every change on which an earlier process of this member may have
-     * acted.
+     * Whether the check is done, and has not found the catalog behind. The catalog then contains
+     * every change on which this member may have acted before its restart.
      */
     boolean isCurrent() {
         return isChecked && !store.isBehind();
@@ -87,15 +87,15 @@ final class CatalogSync {
     /**
      * Handles the events of one turn of the controller, and starts at most one proposal or survey.
      */
-    void turn(Set<ControllerEvents.Kind> events) {
+    void runTurn(Set<ControllerEvents.Kind> events) {
         if (events.contains(ControllerEvents.Kind.REPLACED)) {
             needsCheck = true;
             isChecked = false;
         }
-        owesCount |=
+        mustProposeSerial |=
                 events.contains(ControllerEvents.Kind.MEMBERS)
                         || events.contains(ControllerEvents.Kind.COMPARISON_WANTED);
-        owesCopy |= events.contains(ControllerEvents.Kind.COPY_WANTED);
+        mustProposeCopy |= events.contains(ControllerEvents.Kind.COPY_WANTED);
         if (isBusy) {
             return;
         }
@@ -107,32 +107,35 @@ final class CatalogSync {
             copyRequests = 0;
             log.info("the list of keyspaces is complete again");
         }
-        if (owesCopy) {
+        if (mustProposeCopy) {
             // A failure needs no retry, because a member that still needs the copy asks again.
-            owesCopy = false;
-            await(
-                    main.propose(encodeCopy(/* isBest= */ false)),
+            mustProposeCopy = false;
+            stayBusyUntil(
+                    main.propose(encodeCopy(/* mustAllAdopt= */ false)),
                     /* done= */ () -> {},
                     /* failed= */ () -> {});
         } else if (needsCheck) {
-            check();
-        } else if (owesCount && store.serial() > 0) {
-            owesCount = false;
-            await(proposeCount(CatalogChange.Wish.NOTHING), () -> {}, () -> owesCount = true);
+            checkWhetherBehind();
+        } else if (mustProposeSerial && store.serial() > 0) {
+            mustProposeSerial = false;
+            stayBusyUntil(
+                    proposeSerial(CatalogChange.WantedReply.NOTHING),
+                    () -> {},
+                    () -> mustProposeSerial = true);
         }
     }
 
     /**
-     * Proposes this member's count, and asks the members that have a higher one to propose theirs.
+     * Proposes this member's serial, and asks the members that have a higher one to propose theirs.
      */
-    private void check() {
+    private void checkWhetherBehind() {
         needsCheck = false;
         // If the cluster has never had a keyspace, only catch up, so that its log gets no entry of
         // the catalog.
         boolean isNew = store.serial() == 0;
-        owesCount = false;
-        await(
-                isNew ? main.catchUp() : proposeCount(CatalogChange.Wish.COMPARISON),
+        mustProposeSerial = false;
+        stayBusyUntil(
+                isNew ? main.catchUp() : proposeSerial(CatalogChange.WantedReply.COMPARISON),
                 () -> {
                     // If a snapshot has replaced the catalog meanwhile, another check is needed.
                     isChecked = !needsCheck;
@@ -142,59 +145,63 @@ final class CatalogSync {
     }
 
     /**
-     * Asks for a copy of the catalog. Every fourth time, it checks instead whether any member has a
-     * more complete one.
+     * Asks for a copy of the catalog. Every fourth time, it makes a <em>survey</em> instead: it
+     * asks all members for their serials, to see whether any has a more complete catalog.
      */
     private void requestCopy() {
         if (copyRequests++ == 0) {
             log.warn("this member has missed changes of the list of keyspaces; asking for a copy");
             // Let the listeners see that this member is behind. No replica has changed.
-            state.announce(Set.of());
+            state.notifyListeners(Set.of());
         }
         isBusy = true;
         CompletionStage<Void> asked =
                 copyRequests % (COPY_REQUESTS_BEFORE_SURVEY + 1) == 0
-                        ? CatalogSurvey.make(main, peers, /* clusterId= */ 0)
-                                .thenAccept(survey -> tasks.post(() -> offerIfBest(survey)))
-                        : proposeCount(CatalogChange.Wish.COPY);
+                        ? CatalogSurvey.collect(main, peers, /* clusterId= */ 0)
+                                .thenAccept(survey ->
+                                        tasks.post(() -> proposeCopyIfMostComplete(survey)))
+                        : proposeSerial(CatalogChange.WantedReply.COPY);
         Runnable pause =
-                () -> tasks.after(Math.max(PAUSE_NANOS, backoff.next()), () -> isBusy = false);
-        tasks.then(asked, _ -> pause.run(), _ -> pause.run());
+                () ->
+                        tasks.schedule(
+                                Math.max(PAUSE_NANOS, backoff.nextPauseNanos()),
+                                () -> isBusy = false);
+        tasks.onCompletion(asked, _ -> pause.run(), _ -> pause.run());
     }
 
     /**
      * Proposes that all members adopt this member's catalog, if all have responded and none has
      * seen more entries. The members that had the missing changes may have left the cluster.
      */
-    private void offerIfBest(CatalogSurvey survey) {
+    private void proposeCopyIfMostComplete(CatalogSurvey survey) {
         long serial = store.serial();
         if (store.isBehind()
-                && survey.silences().isEmpty()
+                && survey.silentMembers().isEmpty()
                 && survey.reports().stream().allMatch(report -> report.serial() <= serial)) {
             log.warn("no member has the missed changes of the list of keyspaces; they are lost");
-            var _ = main.propose(encodeCopy(/* isBest= */ true));
+            var _ = main.propose(encodeCopy(/* mustAllAdopt= */ true));
         }
     }
 
-    private CompletionStage<Void> proposeCount(CatalogChange.Wish wish) {
-        return main.propose(store.encode(new CatalogChange.Compare(wish)));
+    private CompletionStage<Void> proposeSerial(CatalogChange.WantedReply wantedReply) {
+        return main.propose(store.encode(new CatalogChange.Compare(wantedReply)));
     }
 
-    private ByteString encodeCopy(boolean isBest) {
+    private ByteString encodeCopy(boolean mustAllAdopt) {
         try {
-            return store.encodeCopy(isBest);
+            return store.encodeCopy(mustAllAdopt);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     /**
-     * Starts nothing else until the stage has completed, and then runs {@code done}, or runs {@code
-     * failed} and pauses.
+     * Starts nothing else until the stage has completed. On success, runs {@code done}. On failure,
+     * runs {@code failed} and pauses.
      */
-    private void await(CompletionStage<Void> stage, Runnable done, Runnable failed) {
+    private void stayBusyUntil(CompletionStage<Void> stage, Runnable done, Runnable failed) {
         isBusy = true;
-        tasks.then(
+        tasks.onCompletion(
                 stage,
                 _ -> {
                     backoff.reset();
@@ -203,8 +210,10 @@ final class CatalogSync {
                 },
                 _ -> {
                     failed.run();
-                    // The quorum may be back at any moment, and new replicas wait for this.
-                    tasks.after(Math.min(PAUSE_NANOS, backoff.next()), () -> isBusy = false);
+                    // Keep the pause short: the quorum may be back at any moment, and new replicas
+                    // are waiting.
+                    tasks.schedule(
+                            Math.min(PAUSE_NANOS, backoff.nextPauseNanos()), () -> isBusy = false);
                 });
     }
 }

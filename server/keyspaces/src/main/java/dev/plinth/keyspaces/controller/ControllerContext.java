@@ -11,22 +11,23 @@ import java.util.function.LongConsumer;
 /**
  * The objects that the parts of the {@link ReplicaController} share.
  *
- * @param files limits the concurrent work on the replicas' files
- * @param surveys limits the concurrent surveys, which many keyspaces may need at once
- * @param starts limits the concurrent starts of replicas
- * @param enqueue makes the controller look at the keyspace with this cluster ID, in the current
- *     turn
+ * @param fileLimiter limits the concurrent work on the replicas' files
+ * @param surveyLimiter limits the concurrent surveys (requests for the other members' reports),
+ *     which many keyspaces may need at once
+ * @param startLimiter limits the concurrent starts of replicas
+ * @param requestReconcile makes the controller reconcile the keyspace with this cluster ID, in the
+ *     current turn
  */
 record ControllerContext(
         ControllerState state,
         ControllerEvents events,
         ReplicaController.Host host,
         TaskQueue tasks,
-        TaskQueue.Limiter files,
-        TaskQueue.Limiter surveys,
-        StartLimiter starts,
+        TaskQueue.Limiter fileLimiter,
+        TaskQueue.Limiter surveyLimiter,
+        StartLimiter startLimiter,
         CatalogSync catalogSync,
-        LongConsumer enqueue) {
+        LongConsumer requestReconcile) {
     CatalogStore store() {
         return state.store();
     }
@@ -51,7 +52,10 @@ record ControllerContext(
         return host.log();
     }
 
-    /** Whether the catalog assigns this member a later replica than this one. */
+    /**
+     * Whether the catalog has assigned this member a newer replica of the keyspace than {@code
+     * replicaId}.
+     */
     boolean isOutdated(long replicaId, Keyspace keyspace) {
         long member = memberId();
         // A member's first replica has the member's own ID, so that ID stands in for a missing
@@ -65,7 +69,7 @@ record ControllerContext(
      * Returns the wall-clock time after which a keyspace that is deleted now loses its files. The
      * sum cannot overflow.
      */
-    long keepUntil(long keepMillis) {
+    long keepUntilMillis(long keepMillis) {
         long now = clock().wallMillis();
         return now + Math.clamp(keepMillis, 0, Long.MAX_VALUE - now);
     }

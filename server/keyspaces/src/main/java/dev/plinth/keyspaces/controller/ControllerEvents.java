@@ -28,30 +28,29 @@ public final class ControllerEvents implements CatalogStore.Listener {
         MEMBERS,
 
         /**
-         * Another member, whose catalog has seen fewer entries, asks for this catalog's count of
-         * entries.
+         * Another member's catalog is behind, and that member asks how many log entries this
+         * catalog has seen (its <em>serial</em>).
          */
         COMPARISON_WANTED,
 
-        /**
-         * Another member, whose catalog has seen fewer entries, asks for a copy of this catalog.
-         */
+        /** Another member's catalog is behind, and that member asks for a copy of this one. */
         COPY_WANTED
     }
 
     /**
      * The events of one turn.
      *
-     * @param records the cluster IDs of the keyspaces that have changed in the catalog
-     * @param replicas the cluster IDs of the keyspaces whose replica on this member has changed
+     * @param changedKeyspaces the cluster IDs of the keyspaces that have changed in the catalog
+     * @param changedReplicas the cluster IDs of the keyspaces whose replica on this member has
+     *     changed
      */
-    record Batch(Set<Kind> kinds, Set<Long> records, Set<Long> replicas) {
+    record Batch(Set<Kind> kinds, Set<Long> changedKeyspaces, Set<Long> changedReplicas) {
         Batch() {
             this(EnumSet.noneOf(Kind.class), new LinkedHashSet<>(), new LinkedHashSet<>());
         }
 
         int size() {
-            return kinds.size() + records.size() + replicas.size();
+            return kinds.size() + changedKeyspaces.size() + changedReplicas.size();
         }
     }
 
@@ -68,7 +67,7 @@ public final class ControllerEvents implements CatalogStore.Listener {
     }
 
     /** Whether another member waits for this one's controller, even if there are no keyspaces. */
-    public synchronized boolean isAsked() {
+    public synchronized boolean hasPeerRequest() {
         return batch.kinds().contains(Kind.COMPARISON_WANTED)
                 || batch.kinds().contains(Kind.COPY_WANTED);
     }
@@ -76,14 +75,14 @@ public final class ControllerEvents implements CatalogStore.Listener {
     @Override
     public void keyspaceChanged(long clusterId) {
         synchronized (this) {
-            batch.records().add(clusterId);
+            batch.changedKeyspaces().add(clusterId);
         }
         wake();
     }
 
     void replicaChanged(long clusterId) {
         synchronized (this) {
-            batch.replicas().add(clusterId);
+            batch.changedReplicas().add(clusterId);
         }
         wake();
     }
@@ -99,13 +98,13 @@ public final class ControllerEvents implements CatalogStore.Listener {
     }
 
     @Override
-    public void replaced() {
+    public void catalogReplaced() {
         add(Kind.REPLACED);
     }
 
     @Override
-    public void compared(CatalogChange.Wish wish) {
-        switch (wish) {
+    public void serialsDiffer(CatalogChange.WantedReply wantedReply) {
+        switch (wantedReply) {
             // Nobody wants an answer, but this member may have learned that its own catalog is
             // behind.
             case NOTHING -> wake();

@@ -29,11 +29,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The state of this member's keyspaces: the catalog, the running replicas, and why the others do
  * not run. The {@link ReplicaController} updates it, and other threads read it. It also works
- * before a controller has started, and then has no replicas.
+ * before a controller has started, and then has no replicas. This class also proposes changes of
+ * the catalog, notes which keyspaces clients wait for, and makes this member's {@link
+ * CatalogReport}.
  */
 public final class ControllerState implements LocalKeyspaces {
     /** The reason why a change is refused while this member's catalog has missed entries. */
-    static final String BEHIND =
+    static final String CATALOG_BEHIND_MESSAGE =
             "this member has missed changes of the list of keyspaces while it ran an earlier release,"
                     + " and is fetching them; try again, or use another member";
 
@@ -43,13 +45,13 @@ public final class ControllerState implements LocalKeyspaces {
     private final Function<Replica, GroupView> groupViewOf;
     private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
 
-    /** Why a replica does not serve, by cluster ID. */
-    private final Map<Long, String> troubles = new ConcurrentHashMap<>();
+    /** By cluster ID. */
+    private final Map<Long, String> notServingReasons = new ConcurrentHashMap<>();
 
     /**
      * What a check has found out about this member's files of each deleted keyspace, by cluster ID.
      */
-    private final Map<Long, FileState> deletedFiles = new ConcurrentHashMap<>();
+    private final Map<Long, FileState> fileStatesOfDeleted = new ConcurrentHashMap<>();
 
     /** The cluster IDs of the keyspaces whose {@link StopCheck} is under way. */
     private final Set<Long> stopChecks = ConcurrentHashMap.newKeySet();
@@ -57,9 +59,9 @@ public final class ControllerState implements LocalKeyspaces {
     private final StartDemands demands = new StartDemands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
-    private volatile LongPredicate starting = _ -> false;
+    private volatile LongPredicate isStartingPredicate = _ -> false;
     private volatile List<String> olderMembers = List.of();
-    private volatile Supplier<CompletionStage<Void>> awaitRouting =
+    private volatile Supplier<CompletionStage<Void>> routingBarrier =
             () -> CompletableFuture.completedStage(null);
 
     /**
@@ -105,32 +107,32 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     @Override
-    public @Nullable String trouble(long clusterId) {
-        return troubles.get(clusterId);
+    public @Nullable String whyNotServing(long clusterId) {
+        return notServingReasons.get(clusterId);
     }
 
     @Override
-    public void clientWaits(long clusterId) {
-        demands.addClient(clusterId);
+    public void noteClientDemand(long clusterId) {
+        demands.addClientDemand(clusterId);
     }
 
     @Override
     public boolean isStarting(long clusterId) {
-        return starting.test(clusterId);
+        return isStartingPredicate.test(clusterId);
     }
 
-    /** Sets the test with which {@link #isStarting} answers for a cluster ID. */
-    void followStarts(LongPredicate isStarting) {
-        starting = isStarting;
+    /** Sets the function behind {@link #isStarting}, which takes a cluster ID. */
+    void setIsStartingPredicate(LongPredicate isStarting) {
+        isStartingPredicate = isStarting;
     }
 
     /**
      * Notes that a client of another member waits for a keyspace, which needs this member's
      * replica.
      */
-    public void peerWaits(long clusterId) {
+    public void notePeerDemand(long clusterId) {
         if (catalog().byClusterId(clusterId) != null) {
-            demands.addPeer(clusterId);
+            demands.addPeerDemand(clusterId);
         }
     }
 
@@ -150,7 +152,7 @@ public final class ControllerState implements LocalKeyspaces {
 
     @Override
     public CompletionStage<Void> setLeaving(long memberId, boolean isLeaving) {
-        return change(new CatalogChange.Leave(memberId, isLeaving));
+        return propose(new CatalogChange.Leave(memberId, isLeaving));
     }
 
     @Override
@@ -164,14 +166,14 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     @Override
-    public @Nullable String fenceOn(Address address) {
+    public @Nullable String describeFenceOn(Address address) {
         for (ClientRoute route : ClientRoute.of(address)) {
             RouteFence fence = catalog().fences().get(route.key());
             if (fence != null) {
                 return route.key()
                         + " serves nobody until "
                         + members().list().stream()
-                                .filter(member -> fence.members().contains(member.id()))
+                                .filter(member -> fence.awaitedMembers().contains(member.id()))
                                 .map(CatalogSurvey::describe)
                                 .reduce((some, next) -> some + " and " + next)
                                 .orElse("the cluster")
@@ -182,32 +184,34 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     /**
-     * Returns this member's answer to another member's survey. A {@code clusterId} of 0 asks about
-     * no keyspace.
+     * Returns this member's report for another member. It describes the catalog, and the keyspace
+     * {@code clusterId} unless that is 0.
      */
     public CatalogReport report(long clusterId) {
-        // Read this first: by the time that a check is over, its replica may have stopped.
+        // Read stopChecks before replicas, because a replica may stop as soon as its check is over.
         boolean isChecking = stopChecks.contains(clusterId);
         Replica replica = replicas.get(clusterId);
-        boolean serves = replica != null && replica.isAnnounced() && replica.end() == null;
+        boolean serves = replica != null && replica.isAnnounced() && replica.stopReason() == null;
         return new CatalogReport(
                 main.memberId(),
                 main.clusterId(),
                 store.serial(),
                 clock.wallMillis(),
                 /* followsPolicy= */ true,
-                deletedFiles.getOrDefault(clusterId, FileState.UNCHECKED),
+                fileStatesOfDeleted.getOrDefault(clusterId, FileState.UNCHECKED),
                 replica != null && serves ? groupViewOf.apply(replica) : null,
-                /* wantsEnd= */ isChecking || (replica != null && replica.wantedEnd() != null));
+                /* wantsStop= */ isChecking
+                        || (replica != null && replica.pendingStopReason() != null));
     }
 
     /**
      * Proposes a change of the catalog. This fails while the member's copy is behind, because that
      * copy could give another result than those of the other members.
      */
-    CompletionStage<Void> change(CatalogChange change) {
+    CompletionStage<Void> propose(CatalogChange change) {
         return store.isBehind()
-                ? CompletableFuture.failedStage(RefusedException.unmapped(BEHIND))
+                ? CompletableFuture.failedStage(
+                        RefusedException.withUnknownStatus(CATALOG_BEHIND_MESSAGE))
                 : main.propose(store.encode(change));
     }
 
@@ -215,18 +219,18 @@ public final class ControllerState implements LocalKeyspaces {
      * Sets how the controller waits for the routing of clients. Call this before the controller's
      * first turn.
      *
-     * @param settled returns a stage that completes when the open connections are routed by the
+     * @param barrier returns a stage that completes when the open connections are routed by the
      *     current catalog
      */
-    public void routeWith(Supplier<CompletionStage<Void>> settled) {
-        awaitRouting = settled;
+    public void setRoutingBarrier(Supplier<CompletionStage<Void>> barrier) {
+        routingBarrier = barrier;
     }
 
     /**
      * Returns a stage that completes when the open connections are routed by the current catalog.
      */
-    CompletionStage<Void> portsSettled() {
-        return awaitRouting.get();
+    CompletionStage<Void> whenRoutedByCurrentCatalog() {
+        return routingBarrier.get();
     }
 
     StartDemands demands() {
@@ -259,17 +263,20 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     /** Records why a replica does not serve; null removes the reason. */
-    void setTrouble(long clusterId, @Nullable String trouble) {
-        troubles.compute(clusterId, (_, _) -> trouble);
+    void setNotServingReason(long clusterId, @Nullable String reason) {
+        notServingReasons.compute(clusterId, (_, _) -> reason);
     }
 
     /** Notes whether this member could run a deleted keyspace again. */
     void setFileState(long clusterId, FileState files) {
-        deletedFiles.compute(clusterId, (_, _) -> files == FileState.UNCHECKED ? null : files);
+        fileStatesOfDeleted.compute(
+                clusterId, (_, _) -> files == FileState.UNCHECKED ? null : files);
     }
 
-    /** Tells the listeners that these replicas have changed, and that anything else may have. */
-    void announce(Collection<Long> changedReplicas) {
+    /**
+     * Calls the replica listeners for each of these cluster IDs, and then the general listeners.
+     */
+    void notifyListeners(Collection<Long> changedReplicas) {
         for (long clusterId : changedReplicas) {
             replicaListeners.forEach(listener -> listener.accept(clusterId));
         }

@@ -22,14 +22,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class Creation {
     /**
-     * How long the call waits for the keyspace to serve once its files are made, besides the time
-     * for transfers. The creation goes on after the call has failed.
+     * How long the call waits for the keyspace to serve, once its files are made. The time to send
+     * them to the other members is added. If the call times out, the creation still goes on.
      */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /**
-     * How many times longer the other members may take to receive a snapshot than this member took
-     * to read it.
+     * The time allowed for sending the snapshot to the other members, as a multiple of the time
+     * that this member took to read it.
      */
     private static final int TRANSFER_FACTOR = 20;
 
@@ -40,25 +40,25 @@ final class Creation {
      * @param keepMillis for a restore, how long to keep the files of the replaced keyspace; null if
      *     this is no restore
      */
-    record Order(
+    record Request(
             String name,
             Address address,
             long quotaBytes,
             @Nullable Path snapshot,
             @Nullable Long keepMillis) {}
 
-    private final Order order;
+    private final Request request;
     private final long clusterId;
     private final ControllerContext context;
     private final CompletableFuture<Keyspace> done;
     private final Backoff backoff = new Backoff();
 
     Creation(
-            Order order,
+            Request request,
             long clusterId,
             ControllerContext context,
             CompletableFuture<Keyspace> done) {
-        this.order = order;
+        this.request = request;
         this.clusterId = clusterId;
         this.context = context;
         this.done = done;
@@ -70,40 +70,42 @@ final class Creation {
 
     /**
      * Catches up with the main store, asks the other members for their reports, and goes on in
-     * {@link #check}.
+     * {@link #checkAndCreate}.
      */
     void start() {
         context.tasks()
-                .then(
+                .onCompletion(
                         context.main()
                                 .catchUp()
                                 .thenCompose(_ ->
-                                        CatalogSurvey.make(
+                                        CatalogSurvey.collect(
                                                 context.main(),
                                                 context.host().peers(),
                                                 /* clusterId= */ 0)),
-                        this::check,
+                        this::checkAndCreate,
                         failure ->
                                 fail(
                                         "nothing was changed, because the main store does not respond: "
-                                                + OperatorRequests.text(failure)));
+                                                + OperatorRequests.errorMessage(failure)));
     }
 
     /**
      * Checks that the catalog would accept the keyspace and that enough members respond, and then
      * makes its files.
      */
-    private void check(CatalogSurvey survey) {
+    private void checkAndCreate(CatalogSurvey survey) {
         if (isDone()) {
             return;
         }
         if (context.store().isBehind()) {
-            fail(ControllerState.BEHIND);
+            fail(ControllerState.CATALOG_BEHIND_MESSAGE);
             return;
         }
         Keyspace replaced =
-                order.keepMillis() == null ? null : context.store().catalog().byName(order.name());
-        if (order.keepMillis() != null && replaced == null) {
+                request.keepMillis() == null
+                        ? null
+                        : context.store().catalog().byName(request.name());
+        if (request.keepMillis() != null && replaced == null) {
             fail("there is no keyspace of that name to restore; create it from the snapshot");
             return;
         }
@@ -113,42 +115,42 @@ final class Creation {
             fail("nothing was changed, because the keyspace of that name is a new one; try again");
             return;
         }
-        // This member becomes the founder. The time to keep the replaced files is lengthened by as
-        // much as this member's clock lags.
+        // This member becomes the founder: it has the first replica. If its clock lags behind the
+        // others, the lag is added to the time for which the replaced files are kept.
         CatalogChange.Create change =
                 new CatalogChange.Create(
-                        order.name(),
+                        request.name(),
                         clusterId,
-                        order.address(),
-                        order.quotaBytes(),
+                        request.address(),
+                        request.quotaBytes(),
                         context.memberId(),
                         replaced == null ? 0 : replaced.clusterId(),
-                        order.keepMillis() == null
+                        request.keepMillis() == null
                                 ? 0
-                                : survey.allowingForLag(
-                                        order.keepMillis(), context.clock().wallMillis()));
+                                : survey.extendByClockLag(
+                                        request.keepMillis(), context.clock().wallMillis()));
         try {
             Keyspace keyspace = context.store().preview(change);
             // A new keyspace needs a response from every member, and a restore from most voters.
-            if (replaced == null ? survey.silences().isEmpty() : hasMajority(survey)) {
+            if (replaced == null ? survey.silentMembers().isEmpty() : hasMajority(survey)) {
                 makeFilesAndPropose(keyspace, change);
             } else {
                 fail(
                         (replaced == null
                                         ? "a new keyspace needs all members, but "
                                         : "nothing was changed: a restore needs most voters, but ")
-                                + String.join(", and ", survey.silences())
+                                + String.join(", and ", survey.silentMembers())
                                 + "; start, upgrade or remove such a member first");
             }
         } catch (RefusedException refused) {
-            fail(OperatorRequests.text(refused));
+            fail(OperatorRequests.errorMessage(refused));
         }
     }
 
     /**
-     * Whether most voters have responded, which is enough for a restore, because that moves no port
-     * or name. A restore must not need all members: a keyspace without a leader blocks the removal
-     * of a failed member.
+     * Whether a majority of the voters has responded. That is enough for a restore, which moves no
+     * port or name. Requiring all members could deadlock: a failed member cannot be removed while
+     * the keyspace that needs the restore has no leader.
      */
     private boolean hasMajority(CatalogSurvey survey) {
         List<Long> voters = context.main().members().confState().voters();
@@ -163,29 +165,36 @@ final class Creation {
     }
 
     /**
-     * Makes the first replica's files, and then proposes the keyspace. That may take minutes, so it
-     * bypasses the limit on file work, which the other keyspaces need.
+     * Makes the first replica's files, and then proposes the keyspace. Making the files may take
+     * minutes. So it does not count against the limit on concurrent file work, where it would hold
+     * up the other keyspaces.
      */
     private void makeFilesAndPropose(Keyspace keyspace, CatalogChange.Create change) {
         long startNanos = context.clock().monotonicNanos();
         context.tasks()
-                .then(
+                .onCompletion(
                         context.tasks()
-                                .blocking(() -> {
+                                .runOnWorker(() -> {
                                     context.host().pendingCreations().add(clusterId);
                                     context.replicas()
-                                            .found(keyspace, context.memberId(), order.snapshot());
+                                            .createFounderFiles(
+                                                    keyspace,
+                                                    context.memberId(),
+                                                    request.snapshot());
                                     return true;
                                 }),
                         _ -> {
                             long tookNanos = context.clock().monotonicNanos() - startNanos;
                             context.tasks()
-                                    .after(
-                                            PATIENCE_NANOS + TRANSFER_FACTOR * tookNanos,
-                                            () -> fail(progress()));
+                                    .schedule(
+                                            TIMEOUT_NANOS + TRANSFER_FACTOR * tookNanos,
+                                            () -> fail(describeProgress()));
                             propose(change);
                         },
-                        failure -> fail("nothing was changed: " + OperatorRequests.text(failure)));
+                        failure ->
+                                fail(
+                                        "nothing was changed: "
+                                                + OperatorRequests.errorMessage(failure)));
     }
 
     /**
@@ -197,17 +206,19 @@ final class Creation {
             return;
         }
         context.tasks()
-                .then(
-                        context.state().change(change),
-                        _ -> context.enqueue().accept(clusterId),
+                .onCompletion(
+                        context.state().propose(change),
+                        _ -> context.requestReconcile().accept(clusterId),
                         failure -> {
-                            // The catalog's refusals are UNMAPPED: they have their own text. Other
-                            // errors, such as a timeout, leave the outcome open.
+                            // UNMAPPED means an error that is not one of etcd's: the catalog has
+                            // refused the change. After other errors, such as a timeout, the
+                            // outcome is unknown.
                             if (RefusedException.of(failure).error() == EtcdError.UNMAPPED
                                     && context.store().get(clusterId) == null) {
-                                fail(OperatorRequests.text(failure));
+                                fail(OperatorRequests.errorMessage(failure));
                             } else {
-                                context.tasks().after(backoff.next(), () -> propose(change));
+                                context.tasks()
+                                        .schedule(backoff.nextPauseNanos(), () -> propose(change));
                             }
                         });
     }
@@ -235,13 +246,13 @@ final class Creation {
      * Describes for the operator how far the creation has come, and what happens to it after the
      * call has failed.
      */
-    String progress() {
+    String describeProgress() {
         Keyspace keyspace = context.store().get(clusterId);
         if (keyspace == null) {
             return "the main store has not confirmed the creation; the list of keyspaces will show whether it goes on";
         }
         Replica replica = context.state().replica(clusterId);
-        String trouble = context.state().trouble(clusterId);
+        String trouble = context.state().whyNotServing(clusterId);
         String notServing =
                 "it does not serve on this member yet" + (trouble == null ? "" : ": " + trouble);
         if (keyspace.state() == Keyspace.State.ACTIVE) {
@@ -250,7 +261,8 @@ final class Creation {
         String missing =
                 replica == null
                         ? ""
-                        : Activation.missing(context, keyspace, context.state().group(replica))
+                        : Activation.missingVoters(
+                                        context, keyspace, context.state().group(replica))
                                 .stream()
                                 .map(CatalogSurvey::describe)
                                 .collect(Collectors.joining(" and "));
@@ -263,7 +275,7 @@ final class Creation {
         return "the keyspace is still being created, and "
                 + cause
                 + "; that goes on until you delete it"
-                + (order.keepMillis() == null ? "" : ", and the old one serves meanwhile");
+                + (request.keepMillis() == null ? "" : ", and the old one serves meanwhile");
     }
 
     /**
@@ -271,8 +283,8 @@ final class Creation {
      * have files to clean up.
      */
     void fail(String reason) {
-        if (done.completeExceptionally(RefusedException.unmapped(reason))) {
-            context.enqueue().accept(clusterId);
+        if (done.completeExceptionally(RefusedException.withUnknownStatus(reason))) {
+            context.requestReconcile().accept(clusterId);
         }
     }
 }

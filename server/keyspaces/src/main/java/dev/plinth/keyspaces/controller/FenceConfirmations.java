@@ -14,22 +14,22 @@ import org.jspecify.annotations.Nullable;
 /**
  * Confirms route fences for this member, and lets an operator's calls wait for the confirmations of
  * all members. A {@link RouteFence} blocks a port or name that has moved to another store, until
- * every member has confirmed the move. This member confirms once it can never act on an earlier
- * catalog again: neither on an open connection, nor after a crash. Only the controller's turns may
- * use this class.
+ * every member has confirmed the move. This member confirms once it can never again route a client
+ * by the catalog from before the move: neither on an open connection, nor after a crash. Only the
+ * keyspace controller's loop may use this class.
  */
 final class FenceConfirmations {
     /** How long an operator's call waits for the confirmations. */
-    static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(6);
+    static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(6);
 
     private static final long RETRY_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** An operator's call that waits until no route of its address is fenced. */
-    private record Call(Address address, CompletableFuture<Void> done) {}
+    private record WaitingCall(Address address, CompletableFuture<Void> done) {}
 
     private final ControllerContext context;
-    private final List<Call> calls = new ArrayList<>();
-    private boolean isBusy;
+    private final List<WaitingCall> waitingCalls = new ArrayList<>();
+    private boolean isConfirming;
     private boolean hasWarned;
 
     FenceConfirmations(ControllerContext context) {
@@ -40,11 +40,14 @@ final class FenceConfirmations {
      * Starts a confirmation if a fence waits for this member, and completes the calls whose
      * addresses are no longer fenced.
      */
-    void turn() {
-        if (!isBusy && !context.store().isBehind() && context.store().awaits(context.memberId())) {
+    void runTurn() {
+        if (!isConfirming
+                && !context.store().isBehind()
+                && context.store().needsConfirmationFrom(context.memberId())) {
             confirm();
         }
-        calls.removeIf(call ->
+        // Drop the calls that have timed out. Complete and drop those that are no longer fenced.
+        waitingCalls.removeIf(call ->
                 call.done().isDone() || (fenceReason(call) == null && call.done().complete(null)));
     }
 
@@ -53,26 +56,26 @@ final class FenceConfirmations {
      * proposes the confirmation.
      */
     private void confirm() {
-        isBusy = true;
+        isConfirming = true;
         CatalogChange change =
-                new CatalogChange.Confirm(context.memberId(), context.store().serial());
+                new CatalogChange.ConfirmRoutes(context.memberId(), context.store().serial());
         context.tasks()
-                .then(
+                .onCompletion(
                         context.tasks()
-                                .blocking(() -> {
-                                    context.main().save();
+                                .runOnWorker(() -> {
+                                    context.main().checkpoint();
                                     return true;
                                 })
-                                .thenCompose(_ -> context.state().portsSettled())
-                                .thenCompose(_ -> context.state().change(change)),
+                                .thenCompose(_ -> context.state().whenRoutedByCurrentCatalog())
+                                .thenCompose(_ -> context.state().propose(change)),
                         _ -> {
-                            isBusy = false;
+                            isConfirming = false;
                             hasWarned = false;
                         },
-                        this::failed);
+                        this::warnAndRetryLater);
     }
 
-    private void failed(Throwable cause) {
+    private void warnAndRetryLater(Throwable cause) {
         if (!hasWarned) {
             hasWarned = true;
             context.log()
@@ -81,39 +84,39 @@ final class FenceConfirmations {
                             "error",
                             String.valueOf(cause.getMessage()));
         }
-        context.tasks().after(RETRY_PAUSE_NANOS, () -> isBusy = false);
+        context.tasks().schedule(RETRY_PAUSE_NANOS, () -> isConfirming = false);
     }
 
     /**
-     * Completes {@code done} when clients can use the address. After {@link #PATIENCE_NANOS}, it
+     * Completes {@code done} when clients can use the address. After {@link #TIMEOUT_NANOS}, it
      * fails {@code done} with a message that names the members that have not confirmed the address.
      */
-    void await(Address address, CompletableFuture<Void> done) {
-        Call call = new Call(address, done);
+    void completeWhenUnfenced(Address address, CompletableFuture<Void> done) {
+        WaitingCall call = new WaitingCall(address, done);
         if (fenceReason(call) == null) {
             done.complete(null);
         } else {
-            calls.add(call);
-            context.tasks().after(PATIENCE_NANOS, () -> giveUp(call));
+            waitingCalls.add(call);
+            context.tasks().schedule(TIMEOUT_NANOS, () -> failIfStillFenced(call));
         }
     }
 
     /** Says whose confirmation the call's address waits for; null if it is not fenced. */
-    private @Nullable String fenceReason(Call call) {
-        return context.state().fenceOn(call.address());
+    private @Nullable String fenceReason(WaitingCall call) {
+        return context.state().describeFenceOn(call.address());
     }
 
-    private void giveUp(Call call) {
+    private void failIfStillFenced(WaitingCall call) {
         String fence = fenceReason(call);
         if (fence != null) {
             call.done()
                     .completeExceptionally(
-                            RefusedException.unmapped("the change is made, but " + fence));
+                            RefusedException.withUnknownStatus("the change is made, but " + fence));
         }
     }
 
     void failCalls() {
-        calls.forEach(
+        waitingCalls.forEach(
                 call -> call.done().completeExceptionally(RefusedException.of(EtcdError.STOPPED)));
     }
 }

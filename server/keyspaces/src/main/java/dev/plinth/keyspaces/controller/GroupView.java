@@ -7,8 +7,9 @@ import java.util.Set;
 /**
  * A keyspace's raft group, as one of its replicas sees it.
  *
- * @param leaderId 0 if it knows of none
- * @param storedIndex the last committed entry on its disk; {@link #UNKNOWN_INDEX} for release 0.4.0
+ * @param leaderId 0 if the replica knows of no leader
+ * @param storedIndex the last committed entry on the replica's disk; {@link #UNKNOWN_INDEX} if its
+ *     member runs release 0.4.0, which does not report it
  */
 public record GroupView(
         long replicaId,
@@ -33,6 +34,6 @@ public record GroupView(
                 replica.opened().consensus().member().storedIndex(),
                 Set.copyOf(view.confState().voters()),
                 Set.copyOf(view.confState().learners()),
-                view.removed());
+                view.removedIds());
     }
 }

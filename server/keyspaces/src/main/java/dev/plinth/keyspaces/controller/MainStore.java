@@ -31,11 +31,11 @@ public interface MainStore {
     CompletionStage<Void> catchUp();
 
     /** Makes all applied entries durable in the database. This is the only method that blocks. */
-    void save();
+    void checkpoint();
 
     /** Returns the implementation for a real member. */
-    static MainStore of(OpenedMember opened) {
-        LocalMember member = opened.consensus().member();
+    static MainStore of(OpenedMember openedMember) {
+        LocalMember member = openedMember.consensus().member();
         return new MainStore() {
             @Override
             public long memberId() {
@@ -49,7 +49,7 @@ public interface MainStore {
 
             @Override
             public ClusterView members() {
-                return opened.membership().view();
+                return openedMember.membership().view();
             }
 
             @Override
@@ -83,12 +83,12 @@ public interface MainStore {
 
             @Override
             public CompletionStage<Void> catchUp() {
-                return new InternalProposer(member).afterBarrier();
+                return new InternalProposer(member).readBarrier();
             }
 
             @Override
-            public void save() {
-                Backend backend = opened.backend().get();
+            public void checkpoint() {
+                Backend backend = openedMember.backend().get();
                 long index = backend.consistentIndex();
                 backend.forceCommit();
                 if (backend.damage() != null || backend.durableConsistentIndex() < index) {

@@ -11,8 +11,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * Connects the catalog with a member's main store. While there are no keyspaces, it is the only
- * part of their code that runs. It has neither sockets nor threads.
+ * Loads the catalog of keyspaces from the main store's database, at the start and after a leader's
+ * snapshot. It also registers the catalog with the main store, which passes it the changes from the
+ * log. While there are no keyspaces, no other code for keyspaces runs. This class has neither
+ * sockets nor threads.
  */
 public final class MemberCatalog {
     private final OpenedMember member;
@@ -23,7 +25,7 @@ public final class MemberCatalog {
      * The database from which the catalog was read. A leader's snapshot replaces it. After the
      * start, only the apply loop uses this field.
      */
-    private Backend loaded;
+    private Backend loadedBackend;
 
     private MemberCatalog(OpenedMember member) {
         Membership membership = member.membership();
@@ -34,21 +36,21 @@ public final class MemberCatalog {
                         membership.clusterId(),
                         membership::view,
                         events);
-        this.loaded = member.backend().get();
+        this.loadedBackend = member.backend().get();
     }
 
     /**
-     * Loads the catalog, and makes the main store pass it the log entries that change it. Call this
-     * before the first entry is applied, and never for a keyspace's own store.
+     * Loads the catalog, and registers it with the main store to receive the catalog's changes from
+     * the log. Call this before the first entry is applied, and never for a keyspace's own store.
      */
     public static MemberCatalog open(OpenedMember member) throws StartException {
         MemberCatalog catalog = new MemberCatalog(member);
         try {
-            loadAtStart(catalog.store, catalog.loaded, member.membership().view());
+            loadAtStart(catalog.store, catalog.loadedBackend, member.membership().view());
         } catch (IOException e) {
-            throw new StartException(unreadable(e), e);
+            throw new StartException(unreadableMessage(e), e);
         }
-        member.additions().accept(catalog.store);
+        member.changeRegistry().accept(catalog.store);
         member.membership().onChange(catalog::membersChanged);
         return catalog;
     }
@@ -58,9 +60,10 @@ public final class MemberCatalog {
      * them as <em>orphans</em>: the catalog lists them, but no replica of theirs may run. The marks
      * become durable with the next consistent index at the latest.
      *
-     * <p>The consistent index shows such a restore: a restore, also by etcdutl, begins a log with
-     * one entry for each member. Any other log is longer than that by the time it has a keyspace,
-     * and so is the log of a restore that has brought the keyspaces back too.
+     * <p>The consistent index reveals such a restore. Both Plinth and etcdutl begin the restored
+     * log with one entry for each member, so the index is at most the number of members. In every
+     * other case in which the catalog lists a keyspace, the index is higher. That includes a
+     * restore that has brought the keyspaces back too.
      */
     static void loadAtStart(CatalogStore store, Backend backend, ClusterView members)
             throws IOException {
@@ -68,7 +71,7 @@ public final class MemberCatalog {
         if (backend.consistentIndex() <= members.members().size()) {
             backend.beginMaintenance();
             try {
-                store.disown();
+                store.markAllAsOrphans();
             } finally {
                 backend.endMaintenance();
             }
@@ -81,18 +84,18 @@ public final class MemberCatalog {
      */
     @SuppressWarnings("ReferenceEquality")
     private void membersChanged() {
-        if (member.backend().get() != loaded) {
-            loaded = member.backend().get();
+        if (member.backend().get() != loadedBackend) {
+            loadedBackend = member.backend().get();
             try {
                 store.load();
             } catch (IOException e) {
-                throw new UncheckedIOException(unreadable(e), e);
+                throw new UncheckedIOException(unreadableMessage(e), e);
             }
         }
         events.membersChanged();
     }
 
-    private static String unreadable(IOException e) {
+    private static String unreadableMessage(IOException e) {
         return "cannot read the list of keyspaces: " + e.getMessage();
     }
 
@@ -111,12 +114,12 @@ public final class MemberCatalog {
 
     /** Whether the member needs a {@link ReplicaController}. Any thread. */
     public boolean needsController() {
-        return !store.isUnused() || events.isAsked();
+        return !store.isUnused() || events.hasPeerRequest();
     }
 
     /** Creates the state that a controller updates and the rest of the member reads. */
-    public ControllerState newView() {
+    public ControllerState newControllerState() {
         return new ControllerState(
-                store, MainStore.of(member), member.around().clock(), GroupView::of);
+                store, MainStore.of(member), member.context().clock(), GroupView::of);
     }
 }

@@ -32,23 +32,24 @@ import org.jspecify.annotations.Nullable;
 /**
  * The {@link ReplicaController}'s implementation of {@link KeyspaceControl}. It turns an operator's
  * calls into changes of the catalog or repairs, and completes each call when its change has taken
- * effect. Calls may come from any thread.
+ * effect. Calls may come from any thread. Some calls first make a <em>survey</em>: they ask the
+ * other members for reports. A member that sends none is <em>silent</em>.
  */
 final class OperatorRequests implements KeyspaceControl {
     /**
      * How long a delete or undelete waits for the reports of the other members. It needs only the
      * quorum, so it does not wait long for a silent member.
      */
-    private static final long SURVEY_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long SURVEY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** How long an undelete waits for voters to check their files. */
-    private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long FILE_CHECK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /** The pause before an undelete asks those voters again. */
     private static final long CHECK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** An undelete that waits for this member's replica to start. */
-    private record Start(long clusterId, CompletableFuture<Void> done) {}
+    private record PendingUndelete(long clusterId, CompletableFuture<Void> done) {}
 
     private final ControllerContext context;
     private final FenceConfirmations confirmations;
@@ -61,7 +62,7 @@ final class OperatorRequests implements KeyspaceControl {
     private final Map<Long, Creation> creations = new HashMap<>();
 
     /** The undeletes that wait for a replica. Only for the controller's turns. */
-    private final List<Start> starts = new ArrayList<>();
+    private final List<PendingUndelete> pendingUndeletes = new ArrayList<>();
 
     /** The pauses of undeletes between two surveys. Only for the controller's turns. */
     private final List<CompletableFuture<Void>> pauses = new ArrayList<>();
@@ -82,7 +83,7 @@ final class OperatorRequests implements KeyspaceControl {
     public CompletionStage<Keyspace> create(
             String name, Address address, long quotaBytes, @Nullable Path snapshot) {
         return beginCreation(
-                        new Creation.Order(
+                        new Creation.Request(
                                 name, address, quotaBytes, snapshot, /* keepMillis= */ null))
                 .thenCompose(made -> whenUsable(address).thenApply(_ -> made));
     }
@@ -91,21 +92,22 @@ final class OperatorRequests implements KeyspaceControl {
     public CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis) {
         // The new keyspace takes its address and quota from the one that it replaces.
         return beginCreation(
-                new Creation.Order(name, Address.NONE, /* quotaBytes= */ 0, snapshot, keepMillis));
+                new Creation.Request(
+                        name, Address.NONE, /* quotaBytes= */ 0, snapshot, keepMillis));
     }
 
-    private CompletionStage<Keyspace> beginCreation(Creation.Order order) {
-        return inTurn(done -> {
+    private CompletionStage<Keyspace> beginCreation(Creation.Request request) {
+        return runInController(done -> {
             Keyspace replaced =
-                    order.keepMillis() == null
+                    request.keepMillis() == null
                             ? null
-                            : context.store().catalog().byName(order.name());
+                            : context.store().catalog().byName(request.name());
             // A restored keyspace keeps half of its old cluster ID, by which backups recognize it.
             long clusterId =
                     replaced == null
                             ? context.host().random().nextLong()
                             : Lineage.next(replaced.clusterId(), context.host().random());
-            Creation creation = new Creation(order, clusterId, context, done);
+            Creation creation = new Creation(request, clusterId, context, done);
             creations.put(clusterId, creation);
             creation.start();
         });
@@ -114,49 +116,50 @@ final class OperatorRequests implements KeyspaceControl {
     @Override
     public CompletionStage<Void> update(
             String name, Address before, Address after, long quotaBytes) {
-        // A new port or name needs all members. The main store is exempt, because a locked-out
-        // operator regains access by changing its names.
+        // All members must respond before a keyspace gets a new port or name. The main store is
+        // exempt, because a locked-out operator regains access by changing its names.
         boolean gainsRoute =
                 !name.equals(Catalog.MAIN)
                         && !ClientRoute.of(before).containsAll(ClientRoute.of(after));
-        CompletionStage<CatalogSurvey> members =
+        CompletionStage<CatalogSurvey> surveyed =
                 gainsRoute
-                        ? CatalogSurvey.make(
+                        ? CatalogSurvey.collect(
                                 context.main(), context.host().peers(), /* clusterId= */ 0)
-                        : CompletableFuture.completedStage(CatalogSurvey.NOBODY);
-        return members.thenCompose(survey ->
-                        survey.silences().isEmpty()
-                                ? change(new CatalogChange.Update(name, before, after, quotaBytes))
+                        : CompletableFuture.completedStage(CatalogSurvey.EMPTY);
+        return surveyed.thenCompose(survey ->
+                        survey.silentMembers().isEmpty()
+                                ? propose(new CatalogChange.Update(name, before, after, quotaBytes))
                                 : CompletableFuture.failedStage(
-                                        RefusedException.unmapped(
+                                        RefusedException.withUnknownStatus(
                                                 "nothing was changed: a new port or name needs all members, but "
                                                         + String.join(
-                                                                ", and ", survey.silences()))))
+                                                                ", and ", survey.silentMembers()))))
                 .thenCompose(_ -> whenUsable(after.equals(before) ? Address.NONE : after));
     }
 
     @Override
-    public CompletionStage<Void> decide(AccessPolicy.Decision decision) {
+    public CompletionStage<Void> changeAccessPolicy(AccessPolicy.Decision decision) {
         CatalogChange change = new CatalogChange.Decide(decision);
         if (!needsAllMembers(decision)) {
-            return change(change);
+            return propose(change);
         }
-        return CatalogSurvey.make(context.main(), context.host().peers(), /* clusterId= */ 0)
-                .thenApply(survey -> survey.olderOrSilent(context.main()))
+        return CatalogSurvey.collect(context.main(), context.host().peers(), /* clusterId= */ 0)
+                .thenApply(survey -> survey.describeOlderOrSilentMembers(context.main()))
                 .thenCompose(older ->
                         older.isEmpty()
-                                ? change(change)
+                                ? propose(change)
                                 : CompletableFuture.failedStage(
-                                        RefusedException.unmapped(
+                                        RefusedException.withUnknownStatus(
                                                 "all members must follow --admit and --older-members, but "
                                                         + String.join(", and ", older)
                                                         + "; upgrade, start or remove such a member first")));
     }
 
     /**
-     * Whether a decision must wait until all members are known to follow the policy. A member of
-     * release 0.4.0 skips a decision, and never applies it later. After its upgrade, it would admit
-     * other clients than the rest, or undo the operator's permission of older members.
+     * Whether a decision may only be proposed if all members are known to support the access
+     * policy. A member of release 0.4.0 skips a decision, and never applies it later. After its
+     * upgrade, it would admit different clients than the rest, or refuse older members although the
+     * operator has allowed them.
      */
     private boolean needsAllMembers(AccessPolicy.Decision decision) {
         AccessPolicy policy = context.store().policy();
@@ -168,50 +171,52 @@ final class OperatorRequests implements KeyspaceControl {
     }
 
     /**
-     * Completes when clients can use an address, which all members must confirm if it has moved
-     * from another store.
+     * Completes when clients can use an address. If the address has moved from another store, all
+     * members must first confirm the move.
      */
     private CompletionStage<Void> whenUsable(Address address) {
-        return inTurn(done -> confirmations.await(address, done));
+        return runInController(done -> confirmations.completeWhenUnfenced(address, done));
     }
 
     @Override
     public CompletionStage<Void> delete(long clusterId, long keepMillis) {
-        // The others decide when the files expire, so the time is lengthened by as much as this
-        // member's clock lags.
+        // Other members decide by their clocks when the files expire. So if this member's clock
+        // lags, add the lag to the time for which the files are kept.
         return surveyBriefly(/* clusterId= */ 0)
                 .thenApply(
-                        survey -> survey.allowingForLag(keepMillis, context.clock().wallMillis()))
+                        survey -> survey.extendByClockLag(keepMillis, context.clock().wallMillis()))
                 .thenCompose(millis ->
-                        change(
+                        propose(
                                 new CatalogChange.Delete(
                                         clusterId,
-                                        context.keepUntil(millis),
+                                        context.keepUntilMillis(millis),
                                         /* isOnlyIfCreating= */ false)));
     }
 
     /**
-     * Asks the other members about a keyspace, or about none with 0. A member that takes longer
-     * than {@link #SURVEY_NANOS} counts as silent.
+     * Asks the other members for their reports, which include the keyspace {@code clusterId} unless
+     * that is 0. A member that takes longer than {@link #SURVEY_TIMEOUT_NANOS} counts as silent.
      */
     private CompletionStage<CatalogSurvey> surveyBriefly(long clusterId) {
-        return inTurn(done -> {
+        return runInController(done -> {
             CompletableFuture<Void> timeout = new CompletableFuture<>();
             var _ =
-                    CatalogSurvey.make(context.main(), context.host().peers(), clusterId, timeout)
+                    CatalogSurvey.collect(
+                                    context.main(), context.host().peers(), clusterId, timeout)
                             .thenAccept(done::complete);
-            context.tasks().after(SURVEY_NANOS, () -> timeout.complete(null));
+            context.tasks().schedule(SURVEY_TIMEOUT_NANOS, () -> timeout.complete(null));
         });
     }
 
     @Override
     public CompletionStage<Void> undelete(long clusterId) {
-        return requireFiles(clusterId, context.clock().monotonicNanos() + CHECK_NANOS)
-                .thenCompose(_ -> change(new CatalogChange.Undelete(clusterId)))
+        return requireFiles(clusterId, context.clock().monotonicNanos() + FILE_CHECK_TIMEOUT_NANOS)
+                .thenCompose(_ -> propose(new CatalogChange.Undelete(clusterId)))
                 .thenCompose(_ -> {
                     Keyspace keyspace = context.store().get(clusterId);
                     // Both waits begin now, so that they share one time limit.
-                    CompletionStage<Void> started = inTurn(done -> awaitStart(clusterId, done));
+                    CompletionStage<Void> started =
+                            runInController(done -> completeWhenServing(clusterId, done));
                     return whenUsable(keyspace == null ? Address.NONE : keyspace.address())
                             .thenCompose(_ -> started);
                 });
@@ -236,28 +241,28 @@ final class OperatorRequests implements KeyspaceControl {
         }
         if (keyspace.state() != Keyspace.State.DELETED) {
             return CompletableFuture.failedStage(
-                    RefusedException.unmapped(
+                    RefusedException.withUnknownStatus(
                             "keyspace \"%s\" is not deleted".formatted(keyspace.name())));
         }
         Set<Long> lacking = votersWith(FileState.LACKING, keyspace, survey);
-        LongPredicate mayRun =
+        LongPredicate canHostReplica =
                 member ->
                         context.main().members().members().containsKey(member)
                                 && !context.store().isLeaving(member)
                                 && !lacking.contains(member);
-        UndeleteVoters voters = UndeleteVoters.of(keyspace, mayRun);
+        UndeleteVoters voters = UndeleteVoters.of(keyspace, canHostReplica);
         // If no voter lacks its files, it is left to the catalog to check that enough of them are
         // still members.
         if (lacking.isEmpty() || voters.hasMajority()) {
-            return requireResponses(keyspace, survey, mayRun, deadlineNanos);
+            return requireConfirmedFiles(keyspace, survey, canHostReplica, deadlineNanos);
         }
         return CompletableFuture.failedStage(
-                RefusedException.unmapped(
+                RefusedException.withUnknownStatus(
                         """
                         only %s of the %s voters of keyspace "%s" are still in the cluster and have its files; \
                         create a new one from a backup or from such files, with plinth ctl keyspace create --from SOURCE\
                         """
-                                .formatted(voters.able(), voters.all(), keyspace.name())));
+                                .formatted(voters.available(), voters.total(), keyspace.name())));
     }
 
     /** Returns the member IDs of the keyspace's voters that report this state of their files. */
@@ -266,7 +271,7 @@ final class OperatorRequests implements KeyspaceControl {
                 .filter(report -> report.files() == files)
                 .map(CatalogReport::memberId)
                 .filter(keyspace.assignments()::containsKey)
-                .filter(member -> !keyspace.origin().learners().contains(member))
+                .filter(member -> !keyspace.lifecycle().learners().contains(member))
                 .collect(Collectors.toSet());
     }
 
@@ -275,31 +280,35 @@ final class OperatorRequests implements KeyspaceControl {
      * files, because that voter may have lost them. Until the deadline, this method asks again
      * while a check is missing.
      */
-    private CompletionStage<Void> requireResponses(
-            Keyspace keyspace, CatalogSurvey survey, LongPredicate mayRun, long deadlineNanos) {
+    private CompletionStage<Void> requireConfirmedFiles(
+            Keyspace keyspace,
+            CatalogSurvey survey,
+            LongPredicate canHostReplica,
+            long deadlineNanos) {
         Set<Long> usable = votersWith(FileState.USABLE, keyspace, survey);
-        int mayHaveFiles = UndeleteVoters.of(keyspace, mayRun).able();
-        UndeleteVoters confirmed = UndeleteVoters.of(keyspace, mayRun.and(usable::contains));
+        int possibleVoterCount = UndeleteVoters.of(keyspace, canHostReplica).available();
+        UndeleteVoters confirmed =
+                UndeleteVoters.of(keyspace, canHostReplica.and(usable::contains));
         Set<Long> unchecked = votersWith(FileState.UNCHECKED, keyspace, survey);
         if (!confirmed.hasMajority()
                 && !unchecked.isEmpty()
                 && context.clock().monotonicNanos() - deadlineNanos < 0) {
-            return inTurn(this::pause)
+            return runInController(this::pause)
                     .thenCompose(_ -> requireFiles(keyspace.clusterId(), deadlineNanos));
         }
         // If every voter that may have files has confirmed them, waiting cannot help, and the
         // catalog decides.
-        if (confirmed.able() == mayHaveFiles || confirmed.hasMajority()) {
+        if (confirmed.available() == possibleVoterCount || confirmed.hasMajority()) {
             return CompletableFuture.completedFuture(null);
         }
-        List<String> reasons = new ArrayList<>(survey.silences());
+        List<String> reasons = new ArrayList<>(survey.silentMembers());
         for (ClusterMember member : context.main().members().list()) {
             if (unchecked.contains(member.id())) {
                 reasons.add(CatalogSurvey.describe(member) + " has not checked them yet");
             }
         }
         return CompletableFuture.failedStage(
-                RefusedException.unmapped(
+                RefusedException.withUnknownStatus(
                         """
                         nothing was changed: most voters of keyspace "%s" must confirm that they have its files, \
                         but %s; try again when they run, and see their logs if that does not help\
@@ -311,7 +320,7 @@ final class OperatorRequests implements KeyspaceControl {
     private void pause(CompletableFuture<Void> done) {
         pauses.add(done);
         context.tasks()
-                .after(
+                .schedule(
                         CHECK_PAUSE_NANOS,
                         () -> {
                             done.complete(null);
@@ -323,17 +332,17 @@ final class OperatorRequests implements KeyspaceControl {
      * Completes an undelete when this member's replica serves, or after a few seconds. It never
      * fails the call, because the keyspace is back whether or not it serves here.
      */
-    private void awaitStart(long clusterId, CompletableFuture<Void> done) {
-        Start start = new Start(clusterId, done);
-        starts.add(start);
+    private void completeWhenServing(long clusterId, CompletableFuture<Void> done) {
+        PendingUndelete undelete = new PendingUndelete(clusterId, done);
+        pendingUndeletes.add(undelete);
         context.tasks()
-                .after(
-                        FenceConfirmations.PATIENCE_NANOS,
+                .schedule(
+                        FenceConfirmations.TIMEOUT_NANOS,
                         () -> {
-                            starts.remove(start);
+                            pendingUndeletes.remove(undelete);
                             done.complete(null);
                         });
-        context.enqueue().accept(clusterId);
+        context.requestReconcile().accept(clusterId);
     }
 
     private boolean isStarting(long clusterId) {
@@ -345,45 +354,46 @@ final class OperatorRequests implements KeyspaceControl {
 
     /**
      * Proposes a change of the catalog. A refusal with its own text ({@code UNMAPPED}) is passed
-     * on. Any other failure gets a message that says that the outcome is open.
+     * on. Any other failure gets a message that says that the change may still take effect.
      */
-    private CompletionStage<Void> change(CatalogChange change) {
+    private CompletionStage<Void> propose(CatalogChange change) {
         return context.state()
-                .change(change)
+                .propose(change)
                 .exceptionallyCompose(failure -> {
                     RefusedException refused = RefusedException.of(failure);
                     return CompletableFuture.failedStage(
                             refused.error() == EtcdError.UNMAPPED
                                     ? refused
-                                    : RefusedException.unmapped(
+                                    : RefusedException.withUnknownStatus(
                                             "the main store has not confirmed the change ("
-                                                    + text(refused)
+                                                    + errorMessage(refused)
                                                     + "); it may still take effect, as the list of keyspaces will show"));
                 });
     }
 
     @Override
     public CompletionStage<Void> repair(long clusterId) {
-        return inTurn(done -> {
+        return runInController(done -> {
             Keyspace keyspace = context.store().get(clusterId);
             if (keyspace == null) {
                 done.completeExceptionally(
-                        RefusedException.unmapped(
+                        RefusedException.withUnknownStatus(
                                 "no keyspace has the cluster ID " + MemberIds.text(clusterId)));
             } else if (keyspace.state() == Keyspace.State.CREATING
                     && keyspace.founderId() == context.memberId()) {
                 done.completeExceptionally(
-                        RefusedException.unmapped(
+                        RefusedException.withUnknownStatus(
                                 "this member is still creating the keyspace; wait for that, or delete it"));
             } else {
                 reconcilers.apply(clusterId).requestRepair(done);
-                context.enqueue().accept(clusterId);
+                context.requestReconcile().accept(clusterId);
             }
         });
     }
 
     /** Runs {@code call} in a turn of the controller, and returns the result that it completes. */
-    private synchronized <T> CompletionStage<T> inTurn(Consumer<CompletableFuture<T>> call) {
+    private synchronized <T> CompletionStage<T> runInController(
+            Consumer<CompletableFuture<T>> call) {
         if (isStopped) {
             return CompletableFuture.failedStage(RefusedException.of(EtcdError.STOPPED));
         }
@@ -395,16 +405,16 @@ final class OperatorRequests implements KeyspaceControl {
     }
 
     /** Whether a call is making files that the catalog does not know yet. */
-    boolean isFounding(long clusterId) {
+    boolean isCreatingFiles(long clusterId) {
         Creation creation = creations.get(clusterId);
         return creation != null && !creation.isDone() && context.store().get(clusterId) == null;
     }
 
     /** Completes the creation or the undeletes of this keyspace, if they have ended. */
     void checkProgress(long clusterId) {
-        for (Start start : starts) {
-            if (start.clusterId() == clusterId && !isStarting(clusterId)) {
-                start.done().complete(null);
+        for (PendingUndelete undelete : pendingUndeletes) {
+            if (undelete.clusterId() == clusterId && !isStarting(clusterId)) {
+                undelete.done().complete(null);
             }
         }
         Creation creation = creations.get(clusterId);
@@ -424,16 +434,18 @@ final class OperatorRequests implements KeyspaceControl {
      * Ends the waiting calls, because the member stops. An undelete that only waits for its replica
      * succeeds.
      */
-    void failCalls() {
+    void endPendingCalls() {
         confirmations.failCalls();
         pauses.forEach(
                 pause -> pause.completeExceptionally(RefusedException.of(EtcdError.STOPPED)));
-        starts.forEach(start -> start.done().complete(null));
-        creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
+        pendingUndeletes.forEach(undelete -> undelete.done().complete(null));
+        creations
+                .values()
+                .forEach(each -> each.fail("the member is stopping; " + each.describeProgress()));
     }
 
     /** Returns the error message that a client would get for a failure. */
-    static String text(Throwable failure) {
+    static String errorMessage(Throwable failure) {
         RefusedException refused = RefusedException.of(failure);
         return refused.error() == EtcdError.UNMAPPED
                 ? String.valueOf(refused.getMessage())

@@ -9,9 +9,10 @@ import java.util.stream.Collectors;
 
 /**
  * A durable list of the cluster IDs of the keyspaces that this member has begun to create. An ID is
- * added before the files are made, and removed before they first run. So the files of a listed
- * keyspace have never served a client. Only such files may be deleted merely because the catalog
- * lacks their keyspace. Any thread may call the methods, and they block.
+ * added before the keyspace's files are made, and removed before its replica first starts. So the
+ * files of a listed keyspace have never served a client. If the catalog lacks a keyspace, that
+ * alone justifies deleting its files only if it is listed here. Any thread may call the methods,
+ * and they block.
  */
 public interface PendingCreations {
     Set<Long> all() throws IOException;
@@ -21,18 +22,18 @@ public interface PendingCreations {
     void remove(long clusterId) throws IOException;
 
     /** Returns a list that is stored in {@code file}, with one hexadecimal ID in each line. */
-    static PendingCreations in(MarkFile file) {
+    static PendingCreations storedIn(MarkFile file) {
         return new PendingCreations() {
-            // Whether the last write has failed. The file may then show a removal that is not
-            // durable, so remove() writes it again.
-            private boolean isInDoubt;
+            // After a failed write, the file may show a removal that is not durable, so remove()
+            // writes it again.
+            private boolean hasLastWriteFailed;
 
             @Override
             public synchronized Set<Long> all() throws IOException {
                 Set<Long> ids = new TreeSet<>();
                 if (file.isSet()) {
-                    // Skip a damaged line: the files of its keyspace are then never taken for those
-                    // of a failed creation.
+                    // Skip a damaged line. That is safe: at worst, the files of a failed creation
+                    // are kept.
                     file.text()
                             .lines()
                             .filter(line -> line.matches("[0-9a-f]{1,16}"))
@@ -51,15 +52,15 @@ public interface PendingCreations {
             @Override
             public synchronized void remove(long clusterId) throws IOException {
                 Set<Long> ids = all();
-                if (ids.remove(clusterId) || isInDoubt) {
+                if (ids.remove(clusterId) || hasLastWriteFailed) {
                     write(ids);
                 }
             }
 
             private void write(Set<Long> ids) throws IOException {
-                isInDoubt = true;
+                hasLastWriteFailed = true;
                 file.set(ids.stream().map(MemberIds::text).collect(Collectors.joining("\n")));
-                isInDoubt = false;
+                hasLastWriteFailed = false;
             }
         };
     }

@@ -27,7 +27,7 @@ final class PendingOperations {
      * this time, the closing no longer counts toward the limit on file work, so that other
      * keyspaces need not wait for it.
      */
-    private static final long CLOSE_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long CLOSE_SLOT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final long clusterId;
     private final ControllerContext context;
@@ -40,7 +40,10 @@ final class PendingOperations {
     private boolean isStopping;
     private @Nullable Long pausedUntilNanos;
 
-    /** When the earliest timer that {@link #isOver} has set is due; null if it knows of none. */
+    /**
+     * The deadline of the earliest timer set by {@link #isDueElseSetTimer}; null if no timer is
+     * known to be pending.
+     */
     private @Nullable Long timerAtNanos;
 
     PendingOperations(long clusterId, ControllerContext context) {
@@ -58,7 +61,7 @@ final class PendingOperations {
      * timer for its end.
      */
     boolean isWaiting() {
-        if (pausedUntilNanos != null && isOver(pausedUntilNanos)) {
+        if (pausedUntilNanos != null && isDueElseSetTimer(pausedUntilNanos)) {
             pausedUntilNanos = null;
         }
         return awaitsAnswer || pausedUntilNanos != null;
@@ -76,14 +79,14 @@ final class PendingOperations {
      * Runs blocking work in the background, and then {@code done} or {@code failed} in a turn of
      * the controller. Work that has not begun when the controller stops is skipped.
      */
-    <T> void work(Callable<T> work, Consumer<T> done, Consumer<Throwable> failed) {
+    <T> void runInBackground(Callable<T> work, Consumer<T> done, Consumer<Throwable> failed) {
         isWorking = true;
-        context.files()
+        context.fileLimiter()
                 .run(
                         () ->
                                 isStopping
                                         ? CompletableFuture.<T>failedStage(new Skipped())
-                                        : context.tasks().blocking(work),
+                                        : context.tasks().runOnWorker(work),
                         result -> endWork(() -> done.accept(result)),
                         failure ->
                                 endWork(() -> {
@@ -98,17 +101,18 @@ final class PendingOperations {
      *
      * @param what completes the sentence "cannot ..."
      */
-    void work(String what, Work work, Runnable done) {
-        work(asCallable(work), _ -> done.run(), failure -> failed(what, failure));
+    void runInBackground(String what, Work work, Runnable done) {
+        runInBackground(
+                asCallable(work), _ -> done.run(), failure -> reportFailureAndPause(what, failure));
     }
 
     /**
      * Runs the work that closes a replica. Unlike other work, it also runs while the controller
      * stops.
      */
-    void close(Work work) {
+    void runClosing(Work work) {
         isWorking = true;
-        context.files().run(() -> beginClosing(work), _ -> {}, _ -> {});
+        context.fileLimiter().run(() -> beginClosing(work), _ -> {}, _ -> {});
     }
 
     /**
@@ -116,16 +120,16 @@ final class PendingOperations {
      * work.
      */
     private CompletionStage<Boolean> beginClosing(Work work) {
-        CompletionStage<Boolean> closed = context.tasks().blocking(asCallable(work));
+        CompletionStage<Boolean> closed = context.tasks().runOnWorker(asCallable(work));
         context.tasks()
-                .then(
+                .onCompletion(
                         closed,
                         _ -> endWork(() -> {}),
                         failure -> endWork(() -> log().error("cannot close a replica", failure)));
-        CompletableFuture<Boolean> leftLimit = new CompletableFuture<>();
-        var _ = closed.whenComplete((_, _) -> leftLimit.complete(true));
-        context.tasks().after(CLOSE_PATIENCE_NANOS, () -> leftLimit.complete(true));
-        return leftLimit;
+        CompletableFuture<Boolean> slotReleased = new CompletableFuture<>();
+        var _ = closed.whenComplete((_, _) -> slotReleased.complete(true));
+        context.tasks().schedule(CLOSE_SLOT_TIMEOUT_NANOS, () -> slotReleased.complete(true));
+        return slotReleased;
     }
 
     private static Callable<Boolean> asCallable(Work work) {
@@ -138,13 +142,14 @@ final class PendingOperations {
     private void endWork(Runnable handleResult) {
         isWorking = false;
         handleResult.run();
-        context.enqueue().accept(clusterId);
+        context.requestReconcile().accept(clusterId);
     }
 
     /** Reports a failure as "cannot {@code what}", and pauses. */
-    void failed(String what, Throwable failure) {
+    void reportFailureAndPause(String what, Throwable failure) {
         String reason = failure.getMessage();
-        report("cannot " + what + ": " + (reason == null ? failure : reason) + "; trying again");
+        reportTrouble(
+                "cannot " + what + ": " + (reason == null ? failure : reason) + "; trying again");
         pause();
     }
 
@@ -155,12 +160,12 @@ final class PendingOperations {
     void propose(CatalogChange change) {
         awaitsAnswer = true;
         context.tasks()
-                .then(
-                        context.state().change(change),
-                        _ -> answered(),
+                .onCompletion(
+                        context.state().propose(change),
+                        _ -> endProposalOrSurvey(),
                         _ -> {
                             pause();
-                            answered();
+                            endProposalOrSurvey();
                         });
     }
 
@@ -169,15 +174,19 @@ final class PendingOperations {
      * turn of the controller.
      */
     void survey(Consumer<CatalogSurvey> done) {
+        // The timeout is a future that never completes.
         survey(CompletableFuture::new, done);
     }
 
-    /** Members that have not responded so long after they were asked count as silent. */
+    /**
+     * Starts a survey in which a member counts as silent if it does not respond within {@code
+     * timeoutNanos}.
+     */
     void survey(long timeoutNanos, Consumer<CatalogSurvey> done) {
         survey(
                 () -> {
                     CompletableFuture<Void> timeout = new CompletableFuture<>();
-                    context.tasks().after(timeoutNanos, () -> timeout.complete(null));
+                    context.tasks().schedule(timeoutNanos, () -> timeout.complete(null));
                     return timeout;
                 },
                 done);
@@ -185,27 +194,27 @@ final class PendingOperations {
 
     private void survey(Supplier<CompletionStage<Void>> timeout, Consumer<CatalogSurvey> done) {
         awaitsAnswer = true;
-        context.surveys()
+        context.surveyLimiter()
                 .run(
                         () ->
-                                CatalogSurvey.make(
+                                CatalogSurvey.collect(
                                         context.main(),
                                         context.host().peers(),
                                         clusterId,
                                         timeout.get()),
                         survey -> {
                             done.accept(survey);
-                            answered();
+                            endProposalOrSurvey();
                         },
                         _ -> {
                             pause();
-                            answered();
+                            endProposalOrSurvey();
                         });
     }
 
-    private void answered() {
+    private void endProposalOrSurvey() {
         awaitsAnswer = false;
-        context.enqueue().accept(clusterId);
+        context.requestReconcile().accept(clusterId);
     }
 
     /**
@@ -213,7 +222,7 @@ final class PendingOperations {
      * #forgetFailures}.
      */
     void pause() {
-        pausedUntilNanos = now() + backoff.next();
+        pausedUntilNanos = nowNanos() + backoff.nextPauseNanos();
     }
 
     void forgetFailures() {
@@ -221,7 +230,7 @@ final class PendingOperations {
         pausedUntilNanos = null;
     }
 
-    long now() {
+    long nowNanos() {
         return context.clock().monotonicNanos();
     }
 
@@ -229,18 +238,18 @@ final class PendingOperations {
      * Whether the monotonic clock has reached {@code deadlineNanos}. If not, this sets a timer, so
      * that the controller looks at the keyspace again by then.
      */
-    boolean isOver(long deadlineNanos) {
-        long leftNanos = deadlineNanos - now();
+    boolean isDueElseSetTimer(long deadlineNanos) {
+        long leftNanos = deadlineNanos - nowNanos();
         if (leftNanos > 0 && (timerAtNanos == null || deadlineNanos - timerAtNanos < 0)) {
             timerAtNanos = deadlineNanos;
             context.tasks()
-                    .after(
+                    .schedule(
                             leftNanos,
                             () -> {
                                 if (timerAtNanos != null && timerAtNanos == deadlineNanos) {
                                     timerAtNanos = null;
                                 }
-                                context.enqueue().accept(clusterId);
+                                context.requestReconcile().accept(clusterId);
                             });
         }
         return leftNanos <= 0;
@@ -250,11 +259,11 @@ final class PendingOperations {
      * Publishes why the replica does not serve, and logs each new reason. Null withdraws the
      * reason.
      */
-    void report(@Nullable String trouble) {
-        if (trouble != null && !trouble.equals(context.state().trouble(clusterId))) {
+    void reportTrouble(@Nullable String trouble) {
+        if (trouble != null && !trouble.equals(context.state().whyNotServing(clusterId))) {
             log().warn("a keyspace does not serve on this member", "reason", trouble);
         }
-        context.state().setTrouble(clusterId, trouble);
+        context.state().setNotServingReason(clusterId, trouble);
     }
 
     Log log() {

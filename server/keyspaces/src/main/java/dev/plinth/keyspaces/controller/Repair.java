@@ -13,14 +13,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Replaces this member's damaged, lost or removed replica of one keyspace. The new replica has
- * empty files and a new ID, and the group's leader fills it. That happens only once a survey shows
- * that the other replicas can do without the old one ({@link ReplicaRemovalRules#isDispensable}).
- * The old replica is closed before the survey. So if two members repair at the same time, at least
- * one of them does not count the other's replica.
+ * empty files and a new ID, and the group's leader fills it.
+ *
+ * <p>First, a <em>survey</em> collects reports from the other members. It must show that their
+ * replicas can do without the old one ({@link ReplicaRemovalRules#isDispensable}). The old replica
+ * is closed before the survey. So if two members repair at the same time, they cannot both rely on
+ * each other's replica.
  */
 final class Repair {
-    /** Long enough for the others to elect a leader in place of the closed replica. */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(15);
+    /**
+     * The time limit of an operator's request. It is long enough for the others to elect a leader
+     * in place of the closed replica.
+     */
+    private static final long REQUEST_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     enum Cause {
         DAMAGED,
@@ -38,8 +43,8 @@ final class Repair {
     private final ControllerContext context;
     private final PendingOperations operations;
 
-    /** Makes the reconciler look at the files anew. */
-    private final Runnable onFiles;
+    /** Makes the reconciler inspect the files again. */
+    private final Runnable requestInspection;
 
     private @Nullable Defect defect;
     private @Nullable Request request;
@@ -49,11 +54,11 @@ final class Repair {
             long clusterId,
             ControllerContext context,
             PendingOperations operations,
-            Runnable onFiles) {
+            Runnable requestInspection) {
         this.clusterId = clusterId;
         this.context = context;
         this.operations = operations;
-        this.onFiles = onFiles;
+        this.requestInspection = requestInspection;
     }
 
     boolean isNeeded() {
@@ -65,11 +70,11 @@ final class Repair {
     }
 
     /** Notes that the replica must be replaced, and why. */
-    void need(Cause cause, String reason) {
+    void markNeeded(Cause cause, String reason) {
         defect = new Defect(cause, reason);
         survey = null;
-        if (cause != Cause.ASKED && context.state().trouble(clusterId) == null) {
-            operations.report(reason);
+        if (cause != Cause.ASKED && context.state().whyNotServing(clusterId) == null) {
+            operations.reportTrouble(reason);
         }
     }
 
@@ -79,20 +84,24 @@ final class Repair {
     void request(CompletableFuture<Void> done) {
         if (request != null) {
             done.completeExceptionally(
-                    RefusedException.unmapped("a repair of this replica is under way"));
+                    RefusedException.withUnknownStatus("a repair of this replica is under way"));
             return;
         }
-        request = new Request(done, operations.now() + PATIENCE_NANOS);
+        request = new Request(done, operations.nowNanos() + REQUEST_TIMEOUT_NANOS);
         survey = null;
         operations.forgetFailures();
     }
 
-    /** Fails the operator's request, if there is one. A real defect stays noted. */
-    void refuse(String reason) {
+    /**
+     * Fails the operator's request, if there is one. The repair stays needed, unless the request
+     * was its only cause.
+     */
+    void refuseRequest(String reason) {
         if (request != null) {
             request.done()
                     .completeExceptionally(
-                            RefusedException.unmapped("the replica was not replaced: " + reason));
+                            RefusedException.withUnknownStatus(
+                                    "the replica was not replaced: " + reason));
             request = null;
         }
         if (defect != null && defect.cause() == Cause.ASKED) {
@@ -101,7 +110,7 @@ final class Repair {
     }
 
     void cancel(String reason) {
-        refuse(reason);
+        refuseRequest(reason);
         defect = null;
         survey = null;
     }
@@ -110,17 +119,18 @@ final class Repair {
      * Returns the survey that has arrived, or starts one and returns null. Each survey is used
      * once, in the turn in which it arrives.
      */
-    private @Nullable CatalogSurvey takeSurvey() {
-        CatalogSurvey made = survey;
+    private @Nullable CatalogSurvey takeOrStartSurvey() {
+        CatalogSurvey arrived = survey;
         survey = null;
-        if (made == null) {
+        if (arrived == null) {
             operations.survey(fresh -> survey = fresh);
         }
-        return made;
+        return arrived;
     }
 
     /**
-     * Ends a turn of the reconciler. A survey that it has not used would be outdated by the next.
+     * Discards an unused survey at the end of the reconciler's turn, because it would be outdated
+     * in the next turn.
      */
     void dropSurvey() {
         survey = null;
@@ -133,86 +143,103 @@ final class Repair {
      * @param storedId the replica ID in the old files, if they can be read
      */
     void step(Keyspace keyspace, OptionalLong storedId) {
-        Defect found = defect;
-        CatalogSurvey made = found == null ? null : takeSurvey();
-        if (found == null || made == null) {
+        Defect currentDefect = defect;
+        CatalogSurvey freshSurvey = currentDefect == null ? null : takeOrStartSurvey();
+        if (currentDefect == null || freshSurvey == null) {
             return;
         }
-        Long assignment = keyspace.assignments().get(context.memberId());
-        GroupView leader = made.leaderWithout(assignment == null ? context.memberId() : assignment);
+        Long assignedReplicaId = keyspace.assignments().get(context.memberId());
+        GroupView leader =
+                freshSurvey.leaderWithMajorityWithout(
+                        assignedReplicaId == null ? context.memberId() : assignedReplicaId);
         if (leader == null) {
-            operations.report(found.reason() + "; it cannot be replaced now: " + made.obstacle());
-            if (found.cause() == Cause.ASKED) {
-                // The old replica stays closed meanwhile, so the pauses must not grow.
+            operations.reportTrouble(
+                    currentDefect.reason()
+                            + "; it cannot be replaced now: "
+                            + freshSurvey.whyNoLeader());
+            if (currentDefect.cause() == Cause.ASKED) {
+                // Reset the backoff, because a replica that may be sound stays closed between the
+                // attempts.
                 operations.forgetFailures();
             }
+            // With a real defect, refuse the operator's request at once. Otherwise wait until its
+            // deadline, because the others may still be electing a leader.
             if (request != null
-                    && (found.cause() != Cause.ASKED
-                            || operations.isOver(request.deadlineNanos()))) {
-                refuse(made.obstacle());
+                    && (currentDefect.cause() != Cause.ASKED
+                            || operations.isDueElseSetTimer(request.deadlineNanos()))) {
+                refuseRequest(freshSurvey.whyNoLeader());
             }
-            retry(found);
+            retryLater(currentDefect);
         } else if (context.host().repairsItself()
                 || request != null
-                || found.cause() == Cause.REMOVED
-                || (assignment != null && leader.removed().contains(assignment))) {
-            List<Long> own = new ArrayList<>(assignment == null ? List.of() : List.of(assignment));
-            storedId.ifPresent(own::add);
-            boolean hasFiles = storedId.isPresent() || found.cause() == Cause.DAMAGED;
-            replace(keyspace, made.nextId(context.memberId(), own), found, hasFiles);
+                || currentDefect.cause() == Cause.REMOVED
+                || (assignedReplicaId != null && leader.removed().contains(assignedReplicaId))) {
+            List<Long> ownReplicaIds =
+                    new ArrayList<>(
+                            assignedReplicaId == null ? List.of() : List.of(assignedReplicaId));
+            storedId.ifPresent(ownReplicaIds::add);
+            boolean hasFiles = storedId.isPresent() || currentDefect.cause() == Cause.DAMAGED;
+            replace(
+                    keyspace,
+                    freshSurvey.unusedReplicaId(context.memberId(), ownReplicaIds),
+                    currentDefect,
+                    hasFiles);
         } else {
-            operations.report(
-                    found.reason()
+            operations.reportTrouble(
+                    currentDefect.reason()
                             + "; to fill it anew from the others, run \"plinth ctl keyspace repair "
                             + keyspace.name()
                             + "\" against this member");
-            retry(found);
+            retryLater(currentDefect);
         }
     }
 
-    private void retry(Defect found) {
+    private void retryLater(Defect currentDefect) {
         operations.pause();
         // Somebody may put the files back.
-        if (found.cause() == Cause.LOST) {
+        if (currentDefect.cause() == Cause.LOST) {
             defect = null;
-            onFiles.run();
+            requestInspection.run();
         }
     }
 
-    private void replace(Keyspace keyspace, long replicaId, Defect found, boolean hasFiles) {
+    private void replace(
+            Keyspace keyspace, long replicaId, Defect currentDefect, boolean hasFiles) {
         operations
                 .log()
                 .warn(
                         "replacing this member's replica",
                         "reason",
-                        found.reason(),
+                        currentDefect.reason(),
                         "new-replica-id",
                         MemberIds.text(replicaId));
-        Request asked = request;
+        Request operatorRequest = request;
         request = null;
         defect = null;
-        onFiles.run();
-        operations.work(
+        requestInspection.run();
+        operations.runInBackground(
                 () -> {
-                    // Without files, the copy that was set aside last must stay.
+                    // If there are no files, skip this step, so that the copy that an earlier
+                    // repair has set aside stays.
                     if (hasFiles) {
                         context.replicas().setAside(clusterId);
                     }
-                    context.replicas().prepare(keyspace, replicaId);
+                    context.replicas().createEmptyFiles(keyspace, replicaId);
                     return true;
                 },
                 _ -> {
-                    operations.report(null);
-                    if (asked != null) {
-                        asked.done().complete(null);
+                    operations.reportTrouble(null);
+                    if (operatorRequest != null) {
+                        operatorRequest.done().complete(null);
                     }
                 },
                 failure -> {
-                    operations.failed("make new files", failure);
-                    if (asked != null) {
-                        asked.done()
+                    operations.reportFailureAndPause("make new files", failure);
+                    if (operatorRequest != null) {
+                        operatorRequest
+                                .done()
                                 .completeExceptionally(
-                                        RefusedException.unmapped(
+                                        RefusedException.withUnknownStatus(
                                                 "cannot make new files: " + failure.getMessage()));
                     }
                 });

@@ -23,7 +23,7 @@ final class ReplicaCleanup {
     private static final long WAIT_MILLIS_MAX = TimeUnit.MINUTES.toMillis(10);
 
     /** What has become of the files. */
-    private enum Files {
+    private enum CleanupState {
         /** The files have been neither deleted nor looked for. */
         UNSEEN,
 
@@ -38,17 +38,18 @@ final class ReplicaCleanup {
     private final ControllerContext context;
     private final PendingOperations operations;
     private final Backoff inspectionBackoff = new Backoff();
-    private Files files = Files.UNSEEN;
+    private CleanupState cleanupState = CleanupState.UNSEEN;
     private boolean isInspected;
 
     /**
-     * When to repeat a failed inspection; null if none has failed. This is separate from the pause
-     * of {@code operations}, which would let files that can never be inspected hold up the expiry.
+     * When to repeat a failed inspection; null if none has failed. Inspections have their own
+     * backoff, because {@code operations.pause()} delays all steps. Files that can never be
+     * inspected would then hold up the expiry.
      */
-    private @Nullable Long retryNanos;
+    private @Nullable Long inspectionRetryAtNanos;
 
     /** A time that the clocks of most voters have reached; 0 for none. */
-    private long reachedMillis;
+    private long timeReachedByMajorityMillis;
 
     ReplicaCleanup(long clusterId, ControllerContext context, PendingOperations operations) {
         this.clusterId = clusterId;
@@ -61,77 +62,82 @@ final class ReplicaCleanup {
      * ones.
      */
     void reset() {
-        files = Files.UNSEEN;
+        cleanupState = CleanupState.UNSEEN;
         isInspected = false;
-        retryNanos = null;
+        inspectionRetryAtNanos = null;
         inspectionBackoff.reset();
         context.state().setFileState(clusterId, FileState.UNCHECKED);
     }
 
     /**
      * Takes the next step for a deleted keyspace: it inspects the files, waits for the time of
-     * expiry, proposes the expiry, deletes the files, and tells the catalog so. The order in the
-     * log decides between an expiry and an undelete, so files are deleted only after the expiry is
-     * applied. If this member had missed an undelete, its own catalog would accept the expiry. So
-     * it first gives the others time to tell it that its catalog is behind.
+     * expiry, proposes the expiry, deletes the files, and tells the catalog so.
+     *
+     * <p>If an expiry races with an undelete, the earlier one in the log wins, so files are deleted
+     * only after the expiry is applied. If this member's catalog had missed an undelete, it would
+     * wrongly accept the expiry. So this method first waits until the catalog is <em>settled</em>,
+     * which means that the other members have had time to report that it is behind.
      */
     void reconcileDeleted(Keyspace keyspace) {
         long leftMillis = keyspace.keepUntilMillis() - context.clock().wallMillis();
         if (!keyspace.isExpired() && isInspectionDue()) {
             inspect(keyspace);
         } else if (leftMillis > 0) {
-            operations.report(null);
-            // isOver sets a timer for a time that has not come, here and in the next branch.
+            operations.reportTrouble(null);
+            // Here and in the next branch, the call only serves to set a timer.
             var _ =
-                    operations.isOver(
-                            operations.now()
+                    operations.isDueElseSetTimer(
+                            operations.nowNanos()
                                     + TimeUnit.MILLISECONDS.toNanos(
                                             Math.min(leftMillis, WAIT_MILLIS_MAX)));
         } else if (!context.catalogSync().isSettled()) {
-            var _ = operations.isOver(operations.now() + CatalogSync.SETTLE_NANOS);
+            var _ = operations.isDueElseSetTimer(operations.nowNanos() + CatalogSync.SETTLE_NANOS);
         } else if (!keyspace.isExpired()) {
             expire(keyspace.keepUntilMillis());
-        } else if (files != Files.GONE) {
-            operations.work(
+        } else if (cleanupState != CleanupState.GONE) {
+            operations.runInBackground(
                     "delete its files",
                     this::delete,
                     () -> {
-                        files = Files.GONE;
+                        cleanupState = CleanupState.GONE;
                         context.state().setFileState(clusterId, FileState.UNCHECKED);
-                        operations.report(null);
+                        operations.reportTrouble(null);
                     });
-        } else if (mustRelease(keyspace)
+        } else if (mustReportFilesDeleted(keyspace)
                 && !context.store().catalog().access().needsRecordOf(keyspace)) {
-            // The catalog drops the keyspace's record after the last Release. So withholding it
-            // keeps a record that the access rules need, also on members of release 0.4.0.
-            operations.propose(new CatalogChange.Release(clusterId, context.memberId()));
+            // The catalog drops the keyspace's record once all members have reported FilesDeleted.
+            // So this member reports only when the access rules no longer need the record.
+            // Withholding the report also works for members of release 0.4.0.
+            operations.propose(new CatalogChange.FilesDeleted(clusterId, context.memberId()));
         }
     }
 
     private boolean isInspectionDue() {
-        return !isInspected && (retryNanos == null || operations.isOver(retryNanos));
+        return !isInspected
+                && (inspectionRetryAtNanos == null
+                        || operations.isDueElseSetTimer(inspectionRetryAtNanos));
     }
 
     /** Finds out whether this member could run its replica again, which an undelete must know. */
     private void inspect(Keyspace keyspace) {
-        operations.work(
-                () -> couldRun(keyspace),
-                couldRun -> inspected(couldRun ? FileState.USABLE : FileState.LACKING),
+        operations.runInBackground(
+                () -> hasUsableFiles(keyspace),
+                isUsable -> recordInspection(isUsable ? FileState.USABLE : FileState.LACKING),
                 this::inspectionFailed);
     }
 
-    private void inspected(FileState found) {
+    private void recordInspection(FileState found) {
         isInspected = true;
         context.state().setFileState(clusterId, found);
     }
 
     private void inspectionFailed(Throwable failure) {
         if (failure instanceof DamageException) {
-            inspected(FileState.LACKING);
+            recordInspection(FileState.LACKING);
             return;
         }
         context.state().setFileState(clusterId, FileState.UNCHECKED);
-        retryNanos = operations.now() + inspectionBackoff.next();
+        inspectionRetryAtNanos = operations.nowNanos() + inspectionBackoff.nextPauseNanos();
         operations
                 .log()
                 .warn(
@@ -145,11 +151,11 @@ final class ReplicaCleanup {
      * replica is the one whose ID the catalog records for this member. An earlier replica never
      * runs again, and a later one has no vote before it is assigned.
      */
-    private boolean couldRun(Keyspace keyspace) throws StartException {
+    private boolean hasUsableFiles(Keyspace keyspace) throws StartException {
         // A member's first replica has the member's own ID.
         long assignment =
                 keyspace.assignments().getOrDefault(context.memberId(), context.memberId());
-        if (!context.replicas().storedId(keyspace).equals(OptionalLong.of(assignment))) {
+        if (!context.replicas().storedReplicaId(keyspace).equals(OptionalLong.of(assignment))) {
             return false;
         }
         context.replicas().checkFiles(keyspace, assignment);
@@ -157,10 +163,10 @@ final class ReplicaCleanup {
     }
 
     /**
-     * Whether this member must propose a {@code Release}: the keyspace's record still waits for it
-     * to delete its files, or waits only for members that have left the cluster.
+     * Whether this member must propose {@code FilesDeleted}: the keyspace's record still waits for
+     * this member to delete its files, or waits only for members that have left the cluster.
      */
-    private boolean mustRelease(Keyspace keyspace) {
+    private boolean mustReportFilesDeleted(Keyspace keyspace) {
         return keyspace.assignments().containsKey(context.memberId())
                 || keyspace.assignments().keySet().stream()
                         .noneMatch(context.main().members().members()::containsKey);
@@ -171,13 +177,13 @@ final class ReplicaCleanup {
      * far ahead must not make all members delete their files.
      */
     private void expire(long keepUntilMillis) {
-        if (reachedMillis == keepUntilMillis) {
+        if (timeReachedByMajorityMillis == keepUntilMillis) {
             operations.propose(new CatalogChange.Expire(clusterId, keepUntilMillis));
             return;
         }
         operations.survey(survey -> {
             if (survey.isTimeReached(keepUntilMillis, context.main())) {
-                reachedMillis = keepUntilMillis;
+                timeReachedByMajorityMillis = keepUntilMillis;
             } else {
                 operations.pause();
             }
@@ -189,27 +195,31 @@ final class ReplicaCleanup {
      * and reports any others. Returns whether there is still something to do or to report.
      */
     boolean reconcileUnknown() {
-        if (files == Files.UNSEEN && context.catalogSync().isCurrent()) {
-            operations.work(
-                    this::deleteIfNeverRun,
+        if (cleanupState == CleanupState.UNSEEN && context.catalogSync().isCurrent()) {
+            operations.runInBackground(
+                    this::deleteIfCreationFailed,
                     found -> {
-                        files = found;
-                        operations.report(
-                                found == Files.GONE
+                        cleanupState = found;
+                        operations.reportTrouble(
+                                found == CleanupState.GONE
                                         ? null
                                         : "the cluster does not list the keyspace that has files with this"
                                                 + " cluster ID in DATA-DIR/keyspaces; they are left alone");
                     },
-                    failure -> operations.failed("clear up after a failed creation", failure));
+                    failure ->
+                            operations.reportFailureAndPause(
+                                    "clear up after a failed creation", failure));
         }
-        return files != Files.GONE;
+        return cleanupState != CleanupState.GONE;
     }
 
-    private Files deleteIfNeverRun() throws Exception {
+    private CleanupState deleteIfCreationFailed() throws Exception {
         if (context.host().pendingCreations().all().contains(clusterId)) {
             delete();
         }
-        return context.replicas().stored().contains(clusterId) ? Files.REPORTED : Files.GONE;
+        return context.replicas().storedClusterIds().contains(clusterId)
+                ? CleanupState.REPORTED
+                : CleanupState.GONE;
     }
 
     private void delete() throws Exception {

@@ -23,6 +23,7 @@ import java.util.random.RandomGenerator;
  * without events there is no turn.
  */
 public final class ReplicaController implements Agent {
+    /** How many surveys may run at a time. A survey collects reports from the other members. */
     private static final int SURVEYS_MAX = 32;
 
     /**
@@ -47,15 +48,15 @@ public final class ReplicaController implements Agent {
     private final ControllerContext context;
     private final FenceConfirmations confirmations;
     private final UpgradeMonitor upgrades;
-    private final OperatorRequests control;
+    private final OperatorRequests operatorRequests;
     private final Map<Long, ReplicaReconciler> reconcilers = new TreeMap<>();
 
     /** The cluster IDs of the keyspaces to look at in this turn. */
-    private final Set<Long> due = new LinkedHashSet<>();
+    private final Set<Long> dueKeyspaces = new LinkedHashSet<>();
 
     private final Backoff listingBackoff = new Backoff();
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
-    private boolean wasCurrent;
+    private boolean wasCatalogCurrent;
     private boolean isStopping;
 
     /**
@@ -70,24 +71,25 @@ public final class ReplicaController implements Agent {
                         events,
                         host,
                         tasks,
-                        /* files= */ tasks.new Limiter(host.parallelism()),
-                        /* surveys= */ tasks.new Limiter(SURVEYS_MAX),
-                        new StartLimiter(host.parallelism(), tasks, due::add),
+                        /* fileLimiter= */ tasks.new Limiter(host.parallelism()),
+                        /* surveyLimiter= */ tasks.new Limiter(SURVEYS_MAX),
+                        new StartLimiter(host.parallelism(), tasks, dueKeyspaces::add),
                         new CatalogSync(state, host.peers(), tasks, host.clock(), host.log()),
-                        /* enqueue= */ due::add);
+                        /* requestReconcile= */ dueKeyspaces::add);
         confirmations = new FenceConfirmations(context);
         upgrades = new UpgradeMonitor(context);
-        control = new OperatorRequests(context, confirmations, this::reconciler);
-        state.followStarts(context.starts()::isPending);
+        operatorRequests = new OperatorRequests(context, confirmations, this::reconciler);
+        state.setIsStartingPredicate(context.startLimiter()::isPending);
         state.demands().onDemand(id -> tasks.post(() -> enqueueIfKnown(id)));
         // Until the client ports are open, start only the replicas that somebody waits for.
-        tasks.post(() -> context.starts().awaitPorts(state.portsSettled()));
+        tasks.post(() ->
+                context.startLimiter().admitOnlyDemandedUntil(state.whenRoutedByCurrentCatalog()));
         tasks.post(this::enqueueAll);
-        tasks.post(this::listFiles);
+        tasks.post(this::enqueueKeyspacesWithFiles);
     }
 
     public KeyspaceControl control() {
-        return control;
+        return operatorRequests;
     }
 
     /**
@@ -95,13 +97,13 @@ public final class ReplicaController implements Agent {
      * completes. Any thread.
      */
     public CompletionStage<Void> stop() {
-        control.refuseCalls();
+        operatorRequests.refuseCalls();
         context.tasks()
                 .post(() -> {
                     isStopping = true;
-                    control.failCalls();
+                    operatorRequests.endPendingCalls();
                     reconcilers.values().forEach(ReplicaReconciler::stop);
-                    due.addAll(reconcilers.keySet());
+                    dueKeyspaces.addAll(reconcilers.keySet());
                 });
         return stopped;
     }
@@ -118,48 +120,48 @@ public final class ReplicaController implements Agent {
 
     @Override
     public int doWork() {
-        int done = context.tasks().run();
+        int workCount = context.tasks().run();
         ControllerEvents.Batch batch = context.events().take();
         if (!isStopping) {
-            context.catalogSync().turn(batch.kinds());
-            confirmations.turn();
-            upgrades.turn(batch.kinds());
+            context.catalogSync().runTurn(batch.kinds());
+            confirmations.runTurn();
+            upgrades.runTurn(batch.kinds());
         }
         // Look at all keyspaces after an event that concerns no single one, and when the catalog
         // becomes or ceases to be up to date.
         boolean isCurrent = context.catalogSync().isCurrent();
-        if (isCurrent != wasCurrent || !batch.kinds().isEmpty()) {
-            wasCurrent = isCurrent;
+        if (isCurrent != wasCatalogCurrent || !batch.kinds().isEmpty()) {
+            wasCatalogCurrent = isCurrent;
             enqueueAll();
         }
-        due.addAll(batch.records());
-        due.addAll(batch.replicas());
+        dueKeyspaces.addAll(batch.changedKeyspaces());
+        dueKeyspaces.addAll(batch.changedReplicas());
         // A step may make keyspaces due again.
-        while (!due.isEmpty()) {
-            List<Long> ids = List.copyOf(due);
-            due.clear();
+        while (!dueKeyspaces.isEmpty()) {
+            List<Long> ids = List.copyOf(dueKeyspaces);
+            dueKeyspaces.clear();
             ids.forEach(this::step);
-            done += ids.size();
+            workCount += ids.size();
         }
         if (batch.size() > 0) {
-            context.state().announce(batch.replicas());
+            context.state().notifyListeners(batch.changedReplicas());
         }
         if (isStopping && reconcilers.values().stream().allMatch(ReplicaReconciler::isStopped)) {
             stopped.complete(null);
         }
-        return done + batch.size();
+        return workCount + batch.size();
     }
 
     /**
-     * Takes one step for a keyspace, and drops its reconciler if nothing is left of it. While an
-     * operator's call is making the first files, the reconciler must not touch them.
+     * Takes one step for a keyspace, and drops the reconciler if nothing is left of the keyspace.
+     * The step is skipped while an operator's call is creating the keyspace's first files.
      */
     private void step(long clusterId) {
-        if (!control.isFounding(clusterId) && !reconciler(clusterId).step()) {
+        if (!operatorRequests.isCreatingFiles(clusterId) && !reconciler(clusterId).step()) {
             reconcilers.remove(clusterId);
-            context.state().demands().end(clusterId);
+            context.state().demands().clear(clusterId);
         }
-        control.checkProgress(clusterId);
+        operatorRequests.checkProgress(clusterId);
     }
 
     private ReplicaReconciler reconciler(long clusterId) {
@@ -173,41 +175,44 @@ public final class ReplicaController implements Agent {
 
     private void enqueueIfKnown(long clusterId) {
         if (reconcilers.containsKey(clusterId)) {
-            due.add(clusterId);
+            dueKeyspaces.add(clusterId);
         }
     }
 
     private void enqueueAll() {
-        due.addAll(reconcilers.keySet());
-        context.store().catalog().keyspaces().forEach(each -> due.add(each.clusterId()));
+        dueKeyspaces.addAll(reconcilers.keySet());
+        context.store().catalog().keyspaces().forEach(each -> dueKeyspaces.add(each.clusterId()));
     }
 
     /**
      * Enqueues every keyspace that has files or a pending creation on this member, because the
      * catalog may not list it.
      */
-    private void listFiles() {
+    private void enqueueKeyspacesWithFiles() {
         if (isStopping) {
             return;
         }
         CompletionStage<Set<Long>> listed =
                 context.tasks()
-                        .blocking(() -> {
-                            Set<Long> ids = new HashSet<>(context.replicas().stored());
+                        .runOnWorker(() -> {
+                            Set<Long> ids = new HashSet<>(context.replicas().storedClusterIds());
                             ids.addAll(context.host().pendingCreations().all());
                             return ids;
                         });
         context.tasks()
-                .then(
+                .onCompletion(
                         listed,
-                        due::addAll,
+                        dueKeyspaces::addAll,
                         failure -> {
                             context.log()
                                     .warn(
                                             "cannot list the files of keyspaces",
                                             "error",
                                             failure.getMessage());
-                            context.tasks().after(listingBackoff.next(), this::listFiles);
+                            context.tasks()
+                                    .schedule(
+                                            listingBackoff.nextPauseNanos(),
+                                            this::enqueueKeyspacesWithFiles);
                         });
     }
 }

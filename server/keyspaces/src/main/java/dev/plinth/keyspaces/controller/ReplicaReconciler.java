@@ -17,17 +17,21 @@ import org.jspecify.annotations.Nullable;
  * and the files alone, so a new process goes on where a crash has stopped the last one.
  *
  * <p>A replica ID must never run on two sets of files, or it could vote twice. So the order is:
- * make the files, record their ID as the assignment, start. Files run only under the ID of the
- * assignment, and an assignment without its files is never filled again.
+ * make the files, record their replica ID in the catalog as this member's <em>assignment</em>, and
+ * start the replica. Files run only under the assigned ID. If they are lost, that ID never gets new
+ * files.
  */
 final class ReplicaReconciler {
     /** A replica that fails after it has run this long starts again after the shortest pause. */
-    private static final long STEADY_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final long BACKOFF_RESET_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     private static final long SLOW_START_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** The pause between two checks whether a replica may stop. Its disk may be filling up. */
-    private static final long STOP_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(2);
+    /**
+     * The pause between two checks whether a replica may stop. It is short, because the replica's
+     * disk may be filling up.
+     */
+    private static final long STOP_CHECK_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final long clusterId;
     private final ControllerContext context;
@@ -37,12 +41,12 @@ final class ReplicaReconciler {
     private final Activation activation;
     private final ReplicaCleanup cleanup;
 
-    private boolean isInspected;
-    private OptionalLong storedId = OptionalLong.empty();
+    private boolean areFilesInspected;
+    private OptionalLong storedReplicaId = OptionalLong.empty();
     private @Nullable Replica replica;
 
-    /** The catalog's record from which the running replica has its settings. */
-    private @Nullable Keyspace followed;
+    /** The version of the catalog's record whose settings the running replica uses. */
+    private @Nullable Keyspace appliedRecord;
 
     private long openedNanos;
     private long nextStopCheckNanos;
@@ -51,7 +55,7 @@ final class ReplicaReconciler {
         this.clusterId = clusterId;
         this.context = context;
         this.operations = new PendingOperations(clusterId, context);
-        this.repair = new Repair(clusterId, context, operations, () -> isInspected = false);
+        this.repair = new Repair(clusterId, context, operations, () -> areFilesInspected = false);
         this.stopCheck = new StopCheck(clusterId, context, operations);
         this.activation = new Activation(context, operations);
         this.cleanup = new ReplicaCleanup(clusterId, context, operations);
@@ -82,34 +86,37 @@ final class ReplicaReconciler {
 
     private boolean reconcile(@Nullable Keyspace keyspace) {
         if (operations.isStopping()) {
-            retire("the member is stopping");
+            resetAndClose("the member is stopping");
         } else if (keyspace == null) {
             // If the catalog is behind, it will soon list the keyspace again. The replica keeps
             // running meanwhile, because its group needs the vote.
             return context.store().isBehind()
-                    || retire("the cluster does not list the keyspace")
+                    || resetAndClose("the cluster does not list the keyspace")
                     || operations.isWaiting()
                     || cleanup.reconcileUnknown();
         } else if (keyspace.state() == Keyspace.State.DELETED) {
-            if (replica != null && replica.end() == null && isAssigned(replica.id(), keyspace)) {
-                // The files are inspected only after the replica has closed, which can take long.
+            if (replica != null
+                    && replica.stopReason() == null
+                    && isAssigned(replica.id(), keyspace)) {
+                // Report the files as usable now. They are inspected only after the replica has
+                // closed, which can take long.
                 context.state().setFileState(clusterId, FileState.USABLE);
             }
-            if (!retire("the keyspace is deleted") && !operations.isWaiting()) {
+            if (!resetAndClose("the keyspace is deleted") && !operations.isWaiting()) {
                 cleanup.reconcileDeleted(keyspace);
             }
         } else if (keyspace.isOrphan()) {
             String reason =
                     "the main store was restored without it; give plinth ctl keyspace restore --from a backup, a"
                             + " snapshot of its own or its folder, which is left alone, or delete it";
-            retire(reason);
-            operations.report(reason);
+            resetAndClose(reason);
+            operations.reportTrouble(reason);
         } else {
             cleanup.reset();
             if (replica != null) {
                 reconcileRunning(keyspace, replica);
             } else if (!operations.isWaiting()
-                    && !activation.step(keyspace, null, repair.isNeeded())) {
+                    && !activation.activateOrGiveUp(keyspace, null, repair.isNeeded())) {
                 reconcileClosed(keyspace);
             }
         }
@@ -122,24 +129,24 @@ final class ReplicaReconciler {
      * Cancels any repair, forgets what is known about the files, and closes the replica. Returns
      * whether a replica was running.
      */
-    private boolean retire(String reason) {
+    private boolean resetAndClose(String reason) {
         repair.cancel(reason);
-        if (isInspected) {
-            isInspected = false;
+        if (areFilesInspected) {
+            areFilesInspected = false;
             operations.forgetFailures();
-            operations.report(null);
+            operations.reportTrouble(null);
         }
-        return close();
+        return closeReplica();
     }
 
-    private boolean close() {
+    private boolean closeReplica() {
         Replica closing = replica;
         if (closing == null) {
             return false;
         }
         publish(null);
         stopCheck.cancel();
-        operations.close(closing::close);
+        operations.runClosing(closing::close);
         return true;
     }
 
@@ -150,87 +157,95 @@ final class ReplicaReconciler {
     }
 
     private void reconcileRunning(Keyspace keyspace, Replica running) {
-        Replica.End end = running.end();
-        if (end != null) {
-            ended(end);
+        Replica.StopReason stopReason = running.stopReason();
+        if (stopReason != null) {
+            handleReplicaStop(stopReason);
             return;
         }
         if (running.isAnnounced()) {
-            context.starts().ended(clusterId);
-            context.state().demands().end(clusterId);
+            context.startLimiter().release(clusterId);
+            context.state().demands().clear(clusterId);
         }
-        running.setAwaited(context.state().demands().hasClient(clusterId));
+        running.setAwaited(context.state().demands().hasClientDemand(clusterId));
         if (context.isOutdated(running.id(), keyspace)) {
-            close();
+            closeReplica();
             return;
         }
-        if (followed == null
-                || followed.state() != keyspace.state()
-                || !followed.address().equals(keyspace.address())
-                || followed.quotaBytes() != keyspace.quotaBytes()) {
-            followed = keyspace;
+        if (appliedRecord == null
+                || appliedRecord.state() != keyspace.state()
+                || !appliedRecord.address().equals(keyspace.address())
+                || appliedRecord.quotaBytes() != keyspace.quotaBytes()) {
+            appliedRecord = keyspace;
             running.update(keyspace);
         }
-        operations.report(
-                running.isAnnounced() || !operations.isOver(openedNanos + SLOW_START_NANOS)
+        operations.reportTrouble(
+                running.isAnnounced()
+                                || !operations.isDueElseSetTimer(openedNanos + SLOW_START_NANOS)
                         ? null
                         : "its replica waits for a leader, or for the leader's data");
         if (operations.isWaiting() || stopIfWanted(running)) {
             return;
         }
-        if (!isAssigned(running.id(), keyspace) && mayBeAssigned()) {
+        if (!isAssigned(running.id(), keyspace) && mayRecordAssignment()) {
             // The assignment was lost when another member's copy replaced the catalog.
             operations.propose(
                     new CatalogChange.Assign(clusterId, context.memberId(), running.id()));
-        } else if (keyspace.state() == Keyspace.State.ACTIVE && mayBeAssigned()) {
-            activation.confirmVote(keyspace, running);
+        } else if (keyspace.state() == Keyspace.State.ACTIVE && mayRecordAssignment()) {
+            activation.confirmVoterIfNeeded(keyspace, running);
         } else {
-            var _ = activation.step(keyspace, running, false);
+            var _ = activation.activateOrGiveUp(keyspace, running, false);
         }
     }
 
     /**
-     * Stops the replica if an operator or the replica itself wants that, and the others can do
-     * without it. Returns whether that takes this turn.
+     * Stops the replica if an operator or the replica itself wants that. First, the {@link
+     * StopCheck} must confirm that the other replicas can do without it, which may take several
+     * turns. Returns true if this call has advanced that check; the caller then does nothing else
+     * in this turn.
      */
     private boolean stopIfWanted(Replica running) {
-        if (repair.isRequested() && mayRepair()) {
+        if (repair.isRequested() && checkRepairAllowed()) {
             stopCheck.step(
                     running,
                     () -> {
-                        repair.need(Repair.Cause.ASKED, "an operator has asked for its repair");
-                        close();
+                        repair.markNeeded(
+                                Repair.Cause.ASKED, "an operator has asked for its repair");
+                        closeReplica();
                     },
-                    repair::refuse);
-        } else if (running.wantedEnd() != null && operations.isOver(nextStopCheckNanos)) {
-            stopCheck.step(running, running::endAsWanted, running::delayEnd);
+                    repair::refuseRequest);
+        } else if (running.pendingStopReason() != null
+                && operations.isDueElseSetTimer(nextStopCheckNanos)) {
+            stopCheck.step(running, running::stopIfStillNeeded, running::noteStopDelayed);
             if (!stopCheck.isUnderWay()) {
-                nextStopCheckNanos = operations.now() + STOP_PAUSE_NANOS;
+                nextStopCheckNanos = operations.nowNanos() + STOP_CHECK_PAUSE_NANOS;
             }
         } else {
             stopCheck.cancel();
             return false;
         }
         if (!stopCheck.isUnderWay()) {
-            // The next turn does what has waited for the check, and sets the timer of the pause.
-            context.enqueue().accept(clusterId);
+            // The check has ended. Reconcile again, to do the work that the check has held up, and
+            // to set the timer for the next check.
+            context.requestReconcile().accept(clusterId);
         }
         return true;
     }
 
-    private void ended(Replica.End end) {
-        close();
-        if (operations.now() - openedNanos >= STEADY_NANOS) {
+    private void handleReplicaStop(Replica.StopReason stopReason) {
+        closeReplica();
+        if (operations.nowNanos() - openedNanos >= BACKOFF_RESET_NANOS) {
             operations.forgetFailures();
         }
-        switch (end.kind()) {
+        switch (stopReason.kind()) {
             case DAMAGED ->
-                    repair.need(Repair.Cause.DAMAGED, "its files are damaged: " + end.reason());
+                    repair.markNeeded(
+                            Repair.Cause.DAMAGED, "its files are damaged: " + stopReason.reason());
             case REMOVED ->
-                    repair.need(
+                    repair.markNeeded(
                             Repair.Cause.REMOVED, "the keyspace has removed this member's replica");
             case FAILED ->
-                    operations.report("its replica has failed, and starts again: " + end.reason());
+                    operations.reportTrouble(
+                            "its replica has failed, and starts again: " + stopReason.reason());
         }
         // Pause after damage too. Otherwise a disk that damages each new replica would keep the
         // leader sending snapshots.
@@ -238,32 +253,33 @@ final class ReplicaReconciler {
     }
 
     private void reconcileClosed(Keyspace keyspace) {
-        if (!isInspected) {
-            inspect(keyspace);
+        if (!areFilesInspected) {
+            inspectFiles(keyspace);
         } else if (repair.isNeeded()) {
-            if (mayRepair()) {
-                repair.step(keyspace, storedId);
+            if (checkRepairAllowed()) {
+                repair.step(keyspace, storedReplicaId);
             }
-        } else if (storedId.isEmpty()
-                || !ReplicaIds.isOn(storedId.getAsLong(), context.memberId())) {
+        } else if (storedReplicaId.isEmpty()
+                || !ReplicaIds.isOnMember(storedReplicaId.getAsLong(), context.memberId())) {
             reconcileWithoutOwnFiles(keyspace);
-        } else if (context.isOutdated(storedId.getAsLong(), keyspace)) {
-            need(Repair.Cause.LOST, "its files are those of an earlier replica");
+        } else if (context.isOutdated(storedReplicaId.getAsLong(), keyspace)) {
+            scheduleRepair(Repair.Cause.LOST, "its files are those of an earlier replica");
         } else if (repair.isRequested()) {
-            need(Repair.Cause.ASKED, "an operator has asked for its repair");
-        } else if (isAssigned(storedId.getAsLong(), keyspace)) {
+            scheduleRepair(Repair.Cause.ASKED, "an operator has asked for its repair");
+        } else if (isAssigned(storedReplicaId.getAsLong(), keyspace)) {
             // This needs no quorum of the main store.
             if (keyspace.state() == Keyspace.State.CREATING
-                    || context.starts()
-                            .admits(
+                    || context.startLimiter()
+                            .acquireOrQueue(
                                     clusterId,
-                                    context.state().demands().of(clusterId),
+                                    context.state().demands().mostUrgent(clusterId),
                                     this::isStartUnderWay)) {
                 open(keyspace);
             }
-        } else if (mayBeAssigned()) {
+        } else if (mayRecordAssignment()) {
             operations.propose(
-                    new CatalogChange.Assign(clusterId, context.memberId(), storedId.getAsLong()));
+                    new CatalogChange.Assign(
+                            clusterId, context.memberId(), storedReplicaId.getAsLong()));
         }
     }
 
@@ -273,44 +289,44 @@ final class ReplicaReconciler {
 
     private void reconcileWithoutOwnFiles(Keyspace keyspace) {
         if (keyspace.assignments().containsKey(context.memberId())) {
-            need(
+            scheduleRepair(
                     Repair.Cause.LOST,
                     "its files are missing in " + context.replicas().directory(keyspace));
             return;
         }
-        repair.refuse("this member has no replica yet");
-        if (!mayBeAssigned()) {
+        repair.refuseRequest("this member has no replica yet");
+        if (!mayRecordAssignment()) {
             return;
         }
         if (keyspace.assignments().keySet().stream()
                 .noneMatch(context.main().members().members()::containsKey)) {
-            operations.report(
+            operations.reportTrouble(
                     "no member of the cluster has its data; restore it from a snapshot, or delete it");
             return;
         }
-        isInspected = false;
-        if (storedId.isPresent()) {
+        areFilesInspected = false;
+        if (storedReplicaId.isPresent()) {
             operations
                     .log()
                     .info(
                             "setting aside the replica of an earlier member",
                             "replica-id",
-                            MemberIds.text(storedId.getAsLong()));
-            operations.work(
+                            MemberIds.text(storedReplicaId.getAsLong()));
+            operations.runInBackground(
                     "set its old files aside",
                     () -> context.replicas().setAside(clusterId),
                     () -> {});
         } else {
-            operations.work(
+            operations.runInBackground(
                     "make its files",
-                    () -> context.replicas().prepare(keyspace, context.memberId()),
+                    () -> context.replicas().createEmptyFiles(keyspace, context.memberId()),
                     () -> {});
         }
     }
 
-    private void need(Repair.Cause cause, String reason) {
-        repair.need(cause, reason);
-        context.enqueue().accept(clusterId);
+    private void scheduleRepair(Repair.Cause cause, String reason) {
+        repair.markNeeded(cause, reason);
+        context.requestReconcile().accept(clusterId);
     }
 
     private boolean isAssigned(long replicaId, Keyspace keyspace) {
@@ -322,15 +338,19 @@ final class ReplicaReconciler {
      * current. A catalog that is not current may lack an assignment that an earlier process has
      * used.
      */
-    private boolean mayBeAssigned() {
+    private boolean mayRecordAssignment() {
         return context.catalogSync().isCurrent()
                 && !context.store().isLeaving(context.memberId())
                 && context.main().members().members().containsKey(context.memberId());
     }
 
-    private boolean mayRepair() {
-        if (!mayBeAssigned()) {
-            repair.refuse(
+    /**
+     * Returns whether a repair is possible now. If not, this also refuses an operator's request for
+     * one.
+     */
+    private boolean checkRepairAllowed() {
+        if (!mayRecordAssignment()) {
+            repair.refuseRequest(
                     context.catalogSync().isCurrent()
                             ? "this member is leaving the cluster"
                             : "this member has not caught up with the main store");
@@ -339,21 +359,21 @@ final class ReplicaReconciler {
         return true;
     }
 
-    private void inspect(Keyspace keyspace) {
-        operations.work(
-                () -> context.replicas().storedId(keyspace),
+    private void inspectFiles(Keyspace keyspace) {
+        operations.runInBackground(
+                () -> context.replicas().storedReplicaId(keyspace),
                 id -> {
-                    storedId = id;
-                    isInspected = true;
+                    storedReplicaId = id;
+                    areFilesInspected = true;
                 },
                 failure -> {
-                    storedId = OptionalLong.empty();
-                    isInspected = handleAsDamage("read its files", failure);
+                    storedReplicaId = OptionalLong.empty();
+                    areFilesInspected = handleFileFailure("read its files", failure);
                 });
     }
 
     private void open(Keyspace keyspace) {
-        operations.work(
+        operations.runInBackground(
                 () -> {
                     if (keyspace.founderId() == context.memberId()) {
                         context.host().pendingCreations().remove(clusterId);
@@ -362,27 +382,28 @@ final class ReplicaReconciler {
                             .open(keyspace, () -> context.events().replicaChanged(clusterId));
                 },
                 opened -> {
-                    followed = keyspace;
-                    openedNanos = operations.now();
+                    appliedRecord = keyspace;
+                    openedNanos = operations.nowNanos();
                     nextStopCheckNanos = openedNanos;
                     publish(opened);
                 },
                 // Unless the files are damaged, inspect them again: they may be gone or replaced by
                 // the next attempt.
-                failure -> isInspected = handleAsDamage("start its replica", failure));
+                failure -> areFilesInspected = handleFileFailure("start its replica", failure));
     }
 
     /**
      * Asks for a repair if the failure shows damaged files, and otherwise reports it and pauses.
      * Returns whether it was damage.
      */
-    private boolean handleAsDamage(String what, Throwable failure) {
+    private boolean handleFileFailure(String what, Throwable failure) {
         boolean isDamage = failure instanceof Exception cause && DamageException.isDamage(cause);
         if (isDamage) {
-            repair.need(Repair.Cause.DAMAGED, "its files are damaged: " + failure.getMessage());
+            repair.markNeeded(
+                    Repair.Cause.DAMAGED, "its files are damaged: " + failure.getMessage());
         } else {
-            repair.refuse("cannot " + what + ": " + failure.getMessage());
-            operations.failed(what, failure);
+            repair.refuseRequest("cannot " + what + ": " + failure.getMessage());
+            operations.reportFailureAndPause(what, failure);
         }
         return isDamage;
     }

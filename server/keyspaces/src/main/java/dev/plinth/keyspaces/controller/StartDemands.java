@@ -7,12 +7,13 @@ import java.util.function.LongConsumer;
 
 /**
  * Remembers the keyspaces that clients wait for, here or at another member, so that {@link
- * StartLimiter} starts their replicas first. A demand outlasts its connection, because a client
- * that was sent away comes back. Any thread.
+ * StartLimiter} starts their replicas first. Such a wait is a <em>demand</em>. It is remembered
+ * even after the client's connection has ended, because a client that was sent away comes back. Any
+ * thread.
  */
 final class StartDemands {
-    private final Set<Long> ofClients = ConcurrentHashMap.newKeySet();
-    private final Set<Long> ofPeers = ConcurrentHashMap.newKeySet();
+    private final Set<Long> wantedByClients = ConcurrentHashMap.newKeySet();
+    private final Set<Long> wantedByPeers = ConcurrentHashMap.newKeySet();
     private volatile LongConsumer listener = _ -> {};
 
     /** Sets the listener, which gets the cluster ID of each new demand and must not block. */
@@ -21,13 +22,13 @@ final class StartDemands {
     }
 
     /** Notes that a client of this member waits for a keyspace. */
-    void addClient(long clusterId) {
-        add(ofClients, clusterId);
+    void addClientDemand(long clusterId) {
+        add(wantedByClients, clusterId);
     }
 
     /** Notes that a client of another member waits for a keyspace. */
-    void addPeer(long clusterId) {
-        add(ofPeers, clusterId);
+    void addPeerDemand(long clusterId) {
+        add(wantedByPeers, clusterId);
     }
 
     private void add(Set<Long> demands, long clusterId) {
@@ -36,21 +37,21 @@ final class StartDemands {
         }
     }
 
-    boolean hasClient(long clusterId) {
-        return ofClients.contains(clusterId);
+    boolean hasClientDemand(long clusterId) {
+        return wantedByClients.contains(clusterId);
     }
 
     /** Returns the most urgent demand for a keyspace. */
-    Demand of(long clusterId) {
-        if (ofPeers.contains(clusterId)) {
+    Demand mostUrgent(long clusterId) {
+        if (wantedByPeers.contains(clusterId)) {
             return Demand.PEER;
         }
-        return hasClient(clusterId) ? Demand.CLIENT : Demand.NOBODY;
+        return hasClientDemand(clusterId) ? Demand.CLIENT : Demand.NOBODY;
     }
 
     /** Drops the demands for a keyspace, because its replica serves or the keyspace is gone. */
-    void end(long clusterId) {
-        ofClients.remove(clusterId);
-        ofPeers.remove(clusterId);
+    void clear(long clusterId) {
+        wantedByClients.remove(clusterId);
+        wantedByPeers.remove(clusterId);
     }
 }

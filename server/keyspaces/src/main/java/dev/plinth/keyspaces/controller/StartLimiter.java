@@ -17,24 +17,24 @@ import java.util.function.LongConsumer;
  * Lets only a few replicas start at a time. Hundreds of elections at once would take longer than
  * the election timeout, and so cause further ones. All members start their replicas in the same
  * order, so the replicas of a group start at about the same time. Replicas that a client waits for
- * go first. A start that is under way holds one of a fixed number of <em>places</em>.
+ * go first. A start that is under way holds one of a fixed number of slots.
  *
- * <p>Waiting clients make the order differ between members. So a start counts only the places of
- * starts whose {@link Demand} is at least as urgent as its own. Otherwise each member could fill
- * its places with replicas that wait for the others.
+ * <p>Waiting clients make the order differ between members, so each member could fill its slots
+ * with replicas that wait for the other members. To prevent that, a start ignores the slots that
+ * are held for a less urgent {@link Demand}.
  */
 final class StartLimiter {
     /**
-     * How long a start keeps its place, so that a group without a quorum does not keep the others
+     * How long a start keeps its slot, so that a group without a quorum does not keep the others
      * waiting.
      */
-    static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
+    static final long SLOT_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /**
-     * A start that is slow but under way keeps its place for up to this many periods of {@link
-     * #PATIENCE_NANOS}, because further starts would slow it even more.
+     * A start that is slow but makes progress keeps its slot for up to this many periods of {@link
+     * #SLOT_PERIOD_NANOS}, because further starts would slow it even more.
      */
-    static final int PATIENCES_MAX = 10;
+    static final int SLOT_PERIODS_MAX = 10;
 
     /** Who waits for a replica. The most urgent demand comes first. */
     enum Demand {
@@ -48,7 +48,7 @@ final class StartLimiter {
 
     private static final class Start {
         final Demand demand;
-        BooleanSupplier isUnderWay = () -> false;
+        BooleanSupplier makesProgress = () -> false;
         int periodsWaited;
 
         Start(Demand demand) {
@@ -58,32 +58,32 @@ final class StartLimiter {
 
     private final int startingMax;
     private final TaskQueue tasks;
-    private final LongConsumer enqueue;
+    private final LongConsumer requestReconcile;
     private final Map<Long, Start> starting = new HashMap<>();
     private final Map<Demand, SequencedSet<Long>> waiting = new EnumMap<>(Demand.class);
 
-    /** The keyspaces that wait for a place or have one. Other threads read this set. */
+    /** The keyspaces that wait for a slot or have one. Other threads read this set. */
     private final Set<Long> pending = ConcurrentHashMap.newKeySet();
 
-    private boolean arePortsOpen = true;
+    private boolean admitsUndemanded = true;
 
-    StartLimiter(int startingMax, TaskQueue tasks, LongConsumer enqueue) {
+    StartLimiter(int startingMax, TaskQueue tasks, LongConsumer requestReconcile) {
         this.startingMax = startingMax;
         this.tasks = tasks;
-        this.enqueue = enqueue;
+        this.requestReconcile = requestReconcile;
         for (Demand demand : Demand.values()) {
             waiting.put(demand, new LinkedHashSet<>());
         }
     }
 
     /**
-     * Gives a replica a place if there is room, and returns whether it has one. If not, the replica
-     * is queued, and the controller looks at it again when it gets a place.
+     * Gives a replica a slot if one is free, and returns whether it has one. If not, the replica is
+     * queued, and the controller looks at it again when it gets a slot.
      *
-     * @param isUnderWay whether its start still makes progress, and does not wait for absent
+     * @param makesProgress whether its start still makes progress, and does not wait for absent
      *     members
      */
-    boolean admits(long clusterId, Demand demand, BooleanSupplier isUnderWay) {
+    boolean acquireOrQueue(long clusterId, Demand demand, BooleanSupplier makesProgress) {
         Start start = starting.get(clusterId);
         if (start == null) {
             pending.add(clusterId);
@@ -91,13 +91,13 @@ final class StartLimiter {
                 Objects.requireNonNull(waiting.get(demand)).add(clusterId);
                 return false;
             }
-            start = begin(clusterId, demand);
+            start = grantSlot(clusterId, demand);
         }
-        start.isUnderWay = isUnderWay;
+        start.makesProgress = makesProgress;
         return true;
     }
 
-    /** Whether a replica waits for a place or has one. Any thread. */
+    /** Whether a replica waits for a slot or has one. Any thread. */
     boolean isPending(long clusterId) {
         return pending.contains(clusterId);
     }
@@ -107,26 +107,26 @@ final class StartLimiter {
      * limit has passed. While the ports are closed, most clients cannot ask for their keyspace, and
      * starting other replicas would delay the opening.
      */
-    void awaitPorts(CompletionStage<Void> open) {
-        arePortsOpen = false;
+    void admitOnlyDemandedUntil(CompletionStage<Void> portsOpen) {
+        admitsUndemanded = false;
         Runnable resume =
                 () -> {
-                    arePortsOpen = true;
-                    fillPlaces();
+                    admitsUndemanded = true;
+                    fillFreeSlots();
                 };
-        var _ = open.whenComplete((_, _) -> tasks.post(resume));
-        tasks.after(PATIENCES_MAX * PATIENCE_NANOS, resume);
+        var _ = portsOpen.whenComplete((_, _) -> tasks.post(resume));
+        tasks.schedule(SLOT_PERIODS_MAX * SLOT_PERIOD_NANOS, resume);
     }
 
     private boolean hasRoom(Demand demand) {
-        if (demand == Demand.NOBODY && !arePortsOpen) {
+        if (demand == Demand.NOBODY && !admitsUndemanded) {
             return false;
         }
         return starting.values().stream().filter(each -> each.demand.compareTo(demand) <= 0).count()
                 < startingMax;
     }
 
-    private Start begin(long clusterId, Demand demand) {
+    private Start grantSlot(long clusterId, Demand demand) {
         Start start = new Start(demand);
         starting.put(clusterId, start);
         waiting.values().forEach(queue -> queue.remove(clusterId));
@@ -135,38 +135,39 @@ final class StartLimiter {
     }
 
     private void scheduleTimeout(long clusterId, Start start) {
-        tasks.after(
-                PATIENCE_NANOS,
+        tasks.schedule(
+                SLOT_PERIOD_NANOS,
                 () -> {
                     if (!start.equals(starting.get(clusterId))) {
                         return;
                     }
-                    if (++start.periodsWaited < PATIENCES_MAX && start.isUnderWay.getAsBoolean()) {
+                    if (++start.periodsWaited < SLOT_PERIODS_MAX
+                            && start.makesProgress.getAsBoolean()) {
                         scheduleTimeout(clusterId, start);
                     } else {
-                        ended(clusterId);
+                        release(clusterId);
                     }
                 });
     }
 
     /**
-     * Frees the place of a start, because the replica serves or its time is up. Further calls do
+     * Frees the slot of a start, because the replica serves or its time is up. Further calls do
      * nothing.
      */
-    void ended(long clusterId) {
+    void release(long clusterId) {
         if (starting.remove(clusterId) == null) {
             return;
         }
         pending.remove(clusterId);
-        fillPlaces();
+        fillFreeSlots();
     }
 
-    private void fillPlaces() {
+    private void fillFreeSlots() {
         waiting.forEach((demand, queue) -> {
             while (!queue.isEmpty() && hasRoom(demand)) {
                 long next = queue.getFirst();
-                var _ = begin(next, demand);
-                enqueue.accept(next);
+                var _ = grantSlot(next, demand);
+                requestReconcile.accept(next);
             }
         });
     }

@@ -16,20 +16,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out whether a keyspace can do without this member's running replica, before that stops for
- * damage, a full disk or an operator's repair.
+ * Finds out whether a keyspace can do without this member's running replica, before the replica
+ * stops because of damage, a full disk or an operator's repair.
  *
- * <p>A hung disk shows in no report of an idle group. So after a first survey, the replica writes a
- * probe, and later surveys only count the voters that have stored an entry since the first.
+ * <p>A <em>survey</em> collects reports from the other members. But the reports of an idle group do
+ * not reveal a hung disk. So after a first survey, the replica proposes a <em>probe</em>, a log
+ * entry without effect. Later surveys count only the voters that have stored an entry since the
+ * first survey.
  *
  * <p>If two replicas want to stop, the one with the lower ID goes first. Otherwise each could count
  * the other, and both would stop.
  */
 final class StopCheck {
     /** How long the others have to store the probe. */
-    private static final long PROBE_NANOS = SECONDS.toNanos(3);
+    private static final long PROBE_TIMEOUT_NANOS = SECONDS.toNanos(3);
 
-    /** An election loses a probe. But a log that cannot commit keeps each one, so few are sent. */
+    /**
+     * The pause before a probe is repeated, because an election can lose it. Repeats are rare,
+     * because probes pile up in a log that cannot commit.
+     */
     private static final long REPEAT_NANOS = SECONDS.toNanos(1);
 
     private static final long POLL_NANOS = MILLISECONDS.toNanos(100);
@@ -38,18 +43,18 @@ final class StopCheck {
     private static final long PROBE_AGE_SECONDS_MAX = 20;
 
     /**
-     * How long a survey waits for responses. A check begins with the first time, so that a silent
-     * member delays it little. It only refuses after the last, so that distant members count.
+     * The rising timeouts of a survey. A check begins with the shortest, so that a silent member
+     * delays it little. It refuses only after the longest, so that distant members can respond.
      */
-    private static final List<Long> TIMEOUTS_NANOS =
+    private static final List<Long> SURVEY_TIMEOUTS_NANOS =
             List.of(MILLISECONDS.toNanos(250), SECONDS.toNanos(1), SECONDS.toNanos(10));
 
     /**
-     * @param index the last committed entry that any replica had stored in the first survey
+     * @param indexBefore the last committed entry that any replica had stored in the first survey
      * @param leaderId the leader in that survey; 0 if there was none
-     * @param sentNanos when it was first sent
+     * @param sentNanos when the probe was first sent
      */
-    private record Probe(long index, long leaderId, long sentNanos) {}
+    private record Probe(long indexBefore, long leaderId, long sentNanos) {}
 
     private final long clusterId;
     private final ControllerContext context;
@@ -59,10 +64,10 @@ final class StopCheck {
     private int timeoutIndex;
 
     /** When the last survey began. */
-    private long askedNanos;
+    private long lastSurveyNanos;
 
     /** When the probe was last sent. */
-    private long probedNanos;
+    private long lastProbeNanos;
 
     StopCheck(long clusterId, ControllerContext context, PendingOperations operations) {
         this.clusterId = clusterId;
@@ -81,7 +86,10 @@ final class StopCheck {
         context.state().setStopCheck(clusterId, false);
     }
 
-    /** Ends a turn of the reconciler. A survey is only used in the turn in which it arrives. */
+    /**
+     * Discards an unused survey at the end of the reconciler's turn, because it would be outdated
+     * in the next turn.
+     */
     void dropSurvey() {
         survey = null;
     }
@@ -89,133 +97,165 @@ final class StopCheck {
     /**
      * Takes the next step. The last step of a check calls one of the two callbacks.
      *
-     * @param refused receives the reason, for an operator
+     * @param onRefused receives the reason, for an operator
      */
-    void step(Replica running, Runnable allowed, Consumer<String> refused) {
+    void step(Replica replica, Runnable onAllowed, Consumer<String> onRefused) {
         context.state().setStopCheck(clusterId, true);
-        CatalogSurvey made = survey;
+        CatalogSurvey freshSurvey = survey;
         survey = null;
-        if (made == null) {
-            askWhenDue();
+        if (freshSurvey == null) {
+            surveyWhenDue();
             return;
         }
-        GroupView own = context.state().group(running);
-        // If too few replicas even serve, it is not worth waking the group.
-        String obstacle = obstacle(running, own, made, 0, /* yields= */ false);
-        if ((obstacle != null || leader(own, made) == null) && askWithMoreTime(made)) {
+        GroupView own = context.state().group(replica);
+        // First count the replicas that serve at all. If they are too few, it is not worth waking
+        // the group with a probe.
+        String obstacle =
+                whyTooFewVoters(replica, own, freshSurvey, 0, /* letsLowerIdsGoFirst= */ false);
+        if ((obstacle != null || leader(own, freshSurvey) == null)
+                && retryWithLongerTimeout(freshSurvey)) {
             return;
         }
         Probe sent = probe;
         if (obstacle == null) {
             if (sent == null) {
-                sendProbe(running, own, made);
+                sendProbe(replica, own, freshSurvey);
                 return;
             }
-            boolean isLate = askedNanos - sent.sentNanos() >= PROBE_NANOS;
-            obstacle = obstacleAfterProbe(running, own, made, sent, isLate);
-            if (operations.now() - sent.sentNanos() > SECONDS.toNanos(PROBE_AGE_SECONDS_MAX)) {
-                obstacle = obstacle == null ? tooSlow(made) : obstacle;
-            } else if (obstacle != null && !isLate) {
-                repeatProbe(running, own, sent);
-                askWhenDue();
+            boolean hasProbeTimedOut = lastSurveyNanos - sent.sentNanos() >= PROBE_TIMEOUT_NANOS;
+            obstacle = obstacleAfterProbe(replica, own, freshSurvey, sent, hasProbeTimedOut);
+            if (operations.nowNanos() - sent.sentNanos() > SECONDS.toNanos(PROBE_AGE_SECONDS_MAX)) {
+                // The probe is too old to rely on, so refuse in any case.
+                obstacle = obstacle == null ? tooSlowMessage(freshSurvey) : obstacle;
+            } else if (obstacle != null && !hasProbeTimedOut) {
+                // The others still have time to store the probe.
+                repeatProbe(replica, own, sent);
+                surveyWhenDue();
                 return;
-            } else if (obstacle != null && askWithMoreTime(made)) {
+            } else if (obstacle != null && retryWithLongerTimeout(freshSurvey)) {
                 return;
             }
         }
         if (obstacle == null) {
-            allowed.run();
+            onAllowed.run();
         } else {
-            refused.accept(obstacle);
+            onRefused.accept(obstacle);
         }
         cancel();
     }
 
-    private void askWhenDue() {
-        if (probe == null || operations.isOver(askedNanos + POLL_NANOS)) {
-            askedNanos = operations.now();
-            operations.survey(TIMEOUTS_NANOS.get(timeoutIndex), fresh -> survey = fresh);
+    private void surveyWhenDue() {
+        if (probe == null || operations.isDueElseSetTimer(lastSurveyNanos + POLL_NANOS)) {
+            lastSurveyNanos = operations.nowNanos();
+            operations.survey(SURVEY_TIMEOUTS_NANOS.get(timeoutIndex), fresh -> survey = fresh);
         }
     }
 
-    /** Asks again if a silent member may only have lacked the time. Returns whether it does. */
-    private boolean askWithMoreTime(CatalogSurvey made) {
-        if (made.silences().isEmpty() || timeoutIndex == TIMEOUTS_NANOS.size() - 1) {
+    /**
+     * Repeats the survey if a member was silent and a longer timeout is left. Returns whether it
+     * does.
+     */
+    private boolean retryWithLongerTimeout(CatalogSurvey freshSurvey) {
+        if (freshSurvey.silentMembers().isEmpty()
+                || timeoutIndex == SURVEY_TIMEOUTS_NANOS.size() - 1) {
             return false;
         }
         timeoutIndex++;
-        askWhenDue();
+        surveyWhenDue();
         return true;
     }
 
-    private void sendProbe(Replica running, GroupView own, CatalogSurvey first) {
+    private void sendProbe(Replica replica, GroupView own, CatalogSurvey first) {
         long index =
                 first.groups()
                         .mapToLong(GroupView::storedIndex)
                         .reduce(own.storedIndex(), Math::max);
         GroupView leader = leader(own, first);
-        probedNanos = operations.now();
-        probe = new Probe(index, leader == null ? 0 : leader.replicaId(), probedNanos);
-        running.probe();
-        askWhenDue();
+        lastProbeNanos = operations.nowNanos();
+        probe = new Probe(index, leader == null ? 0 : leader.replicaId(), lastProbeNanos);
+        replica.probe();
+        surveyWhenDue();
     }
 
-    private void repeatProbe(Replica running, GroupView own, Probe sent) {
-        long now = operations.now();
-        if (own.storedIndex() <= sent.index()
-                && now - probedNanos >= REPEAT_NANOS
-                && now - sent.sentNanos() < PROBE_NANOS) {
-            probedNanos = now;
-            running.probe();
+    private void repeatProbe(Replica replica, GroupView own, Probe sent) {
+        long now = operations.nowNanos();
+        if (own.storedIndex() <= sent.indexBefore()
+                && now - lastProbeNanos >= REPEAT_NANOS
+                && now - sent.sentNanos() < PROBE_TIMEOUT_NANOS) {
+            lastProbeNanos = now;
+            replica.probe();
         }
     }
 
     /**
-     * A replica that is cut off or has stalled may be unable to get a probe into the log, and would
-     * wait forever in an idle group. If it still lacks what was committed before, or has stalled
-     * and lacks the probe although the leader has stayed, it is in no quorum. Its end costs
-     * nothing, so the others need not have stored the probe.
+     * Returns why the replica must not stop; null if it may. Normally, enough other voters must
+     * have stored the probe.
+     *
+     * <p>But this replica may be cut off, or <em>stalled</em> by a damaged page. It may then be
+     * unable to get its probe into the log, and would wait forever in an idle group. So after the
+     * timeout, the probe is not required in two cases. In the first, this replica still lacks
+     * entries that were committed before the probe. In the second, it has stalled and lacks the
+     * probe, although the leader is the same. In both cases it is part of no quorum, so its stop
+     * costs nothing.
      */
     private @Nullable String obstacleAfterProbe(
-            Replica running, GroupView own, CatalogSurvey made, Probe sent, boolean isLate) {
-        if (isLate && own.storedIndex() < sent.index()) {
-            // No other check counts this replica, so two would wait for each other if it yielded.
-            return obstacle(running, own, made, sent.index(), /* yields= */ false);
+            Replica replica,
+            GroupView own,
+            CatalogSurvey freshSurvey,
+            Probe sent,
+            boolean hasProbeTimedOut) {
+        if (hasProbeTimedOut && own.storedIndex() < sent.indexBefore()) {
+            // The checks of other replicas do not count this one. If it let them go first, two
+            // replicas could wait for each other.
+            return whyTooFewVoters(
+                    replica,
+                    own,
+                    freshSurvey,
+                    sent.indexBefore(),
+                    /* letsLowerIdsGoFirst= */ false);
         }
-        GroupView leader = leader(own, made);
+        GroupView leader = leader(own, freshSurvey);
         boolean cannotProbe =
-                isLate
-                        && running.isStalled()
-                        && own.storedIndex() == sent.index()
+                hasProbeTimedOut
+                        && replica.isStalled()
+                        && own.storedIndex() == sent.indexBefore()
                         && leader != null
                         && leader.replicaId() == sent.leaderId();
-        return obstacle(
-                running, own, made, sent.index() + (cannotProbe ? 0 : 1), /* yields= */ true);
+        return whyTooFewVoters(
+                replica,
+                own,
+                freshSurvey,
+                sent.indexBefore() + (cannotProbe ? 0 : 1),
+                /* letsLowerIdsGoFirst= */ true);
     }
 
     /**
      * Why the other voters that have stored this index are too few; null if they are enough.
      *
-     * @param yields whether to leave out the replicas that stop before this one
+     * @param letsLowerIdsGoFirst whether to leave out the replicas that stop before this one
      */
-    private @Nullable String obstacle(
-            Replica running, GroupView own, CatalogSurvey made, long index, boolean yields) {
-        // A stalled replica misses later changes of the voters.
-        Set<Long> voters = requireNonNullElse(leader(own, made), own).voters();
+    private @Nullable String whyTooFewVoters(
+            Replica replica,
+            GroupView own,
+            CatalogSurvey freshSurvey,
+            long index,
+            boolean letsLowerIdsGoFirst) {
+        // Prefer the leader's list of voters, because a stalled replica misses later changes of it.
+        Set<Long> voters = requireNonNullElse(leader(own, freshSurvey), own).voters();
         List<Long> working = new ArrayList<>();
-        List<String> reasons = new ArrayList<>(made.silences());
-        for (CatalogReport report : made.reports()) {
+        List<String> reasons = new ArrayList<>(freshSurvey.silentMembers());
+        for (CatalogReport report : freshSurvey.reports()) {
             GroupView other = report.group();
             if (other == null) {
                 continue;
             }
             long id = other.replicaId();
             // A report can be seconds old, and its replica may have stopped for the same reason.
-            if (own.voters().contains(id) && !running.isInContact(id)) {
+            if (own.voters().contains(id) && !replica.isInContact(id)) {
                 reasons.add(describe(id) + " is not connected");
             } else if (!hasStored(other, index)) {
                 reasons.add(describe(id) + " is catching up, or cannot store entries");
-            } else if (yields && report.wantsEnd() && id < own.replicaId()) {
+            } else if (letsLowerIdsGoFirst && report.wantsStop() && id < own.replicaId()) {
                 reasons.add(describe(id) + " has to stop its replica first");
             } else {
                 working.add(id);
@@ -228,27 +268,30 @@ final class StopCheck {
         return String.join("; ", reasons);
     }
 
-    private static String tooSlow(CatalogSurvey made) {
-        List<String> reasons = new ArrayList<>(made.silences());
+    private static String tooSlowMessage(CatalogSurvey freshSurvey) {
+        List<String> reasons = new ArrayList<>(freshSurvey.silentMembers());
         reasons.addFirst("asking the other members took more than " + PROBE_AGE_SECONDS_MAX + " s");
         return String.join("; ", reasons);
     }
 
-    private static @Nullable GroupView leader(GroupView own, CatalogSurvey made) {
-        return Stream.concat(made.groups(), Stream.of(own))
+    private static @Nullable GroupView leader(GroupView own, CatalogSurvey freshSurvey) {
+        return Stream.concat(freshSurvey.groups(), Stream.of(own))
                 .filter(group -> group.leaderId() == group.replicaId())
                 .findFirst()
                 .orElse(null);
     }
 
-    /** Release 0.4.0 does not tell. Waiting for it would block all repairs during an upgrade. */
+    /**
+     * Whether a replica has stored this index. Release 0.4.0 reports no index, so the answer for it
+     * is always yes. Otherwise all repairs would be blocked during an upgrade.
+     */
     private static boolean hasStored(GroupView replica, long index) {
         return replica.storedIndex() == GroupView.UNKNOWN_INDEX || replica.storedIndex() >= index;
     }
 
     private String describe(long replicaId) {
         for (ClusterMember member : context.main().members().list()) {
-            if (ReplicaIds.isOn(replicaId, member.id())) {
+            if (ReplicaIds.isOnMember(replicaId, member.id())) {
                 return CatalogSurvey.describe(member);
             }
         }

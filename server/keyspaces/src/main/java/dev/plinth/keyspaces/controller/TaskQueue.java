@@ -14,9 +14,9 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Brings the results of proposals, requests and blocking work back into the controller's turns, so
- * that its state needs no locks. It also runs the controller's timers. Only {@link #post} is for
- * other threads.
+ * The tasks and timers of the {@link ReplicaController}. They run in its <em>turns</em>, the calls
+ * of its {@code doWork}. The results of proposals, requests and blocking work come back as such
+ * tasks, so the controller's state needs no locks. Other threads may only call {@link #post}.
  */
 final class TaskQueue {
     /** A delayed task. Timers with the same time run in the {@code order} of their creation. */
@@ -46,13 +46,13 @@ final class TaskQueue {
                 Supplier<CompletionStage<T>> task, Consumer<T> done, Consumer<Throwable> failed) {
             waiting.add(() -> {
                 CompletionStage<T> stage = task.get();
-                then(stage, _ -> ended(), _ -> ended());
-                then(stage, done, failed);
+                onCompletion(stage, _ -> releaseSlot(), _ -> releaseSlot());
+                onCompletion(stage, done, failed);
             });
             startNext();
         }
 
-        private void ended() {
+        private void releaseSlot() {
             freeSlots++;
             startNext();
         }
@@ -84,15 +84,15 @@ final class TaskQueue {
         waker.run();
     }
 
-    void after(long nanos, Runnable task) {
-        timers.add(new Timer(clock.monotonicNanos() + nanos, timerCount++, task));
+    void schedule(long delayNanos, Runnable task) {
+        timers.add(new Timer(clock.monotonicNanos() + delayNanos, timerCount++, task));
     }
 
     /**
      * Runs {@code done} or {@code failed} in a turn of the controller, once the stage has
      * completed.
      */
-    <T> void then(CompletionStage<T> stage, Consumer<T> done, Consumer<Throwable> failed) {
+    <T> void onCompletion(CompletionStage<T> stage, Consumer<T> done, Consumer<Throwable> failed) {
         var _ =
                 stage.whenComplete((result, failure) ->
                         post(() -> {
@@ -110,7 +110,7 @@ final class TaskQueue {
     }
 
     /** Runs blocking work on a worker thread. */
-    <T> CompletionStage<T> blocking(Callable<T> work) {
+    <T> CompletionStage<T> runOnWorker(Callable<T> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
         workers.execute(() -> {
             try {

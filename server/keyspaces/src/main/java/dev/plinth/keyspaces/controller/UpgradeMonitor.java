@@ -6,15 +6,17 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Proposes that the cluster refuse older members (etcd, and Plinth up to 0.4.0). It does so once
- * the cluster routes clients to stores by client names or TLS server names, and a survey shows that
- * every member follows the {@link AccessPolicy}. Doing so earlier would cut off a member that
- * serves clients. Only the controller's turns may use this class.
+ * Proposes that the cluster refuse older members (etcd, and Plinth up to 0.4.0), once the last of
+ * them is gone. Refusing them earlier would cut off a member that serves clients.
+ *
+ * <p>The proposal has two conditions: the cluster routes clients to stores by client names or TLS
+ * server names, and a survey shows that every member follows the {@link AccessPolicy}. Only the
+ * controller's turns may use this class.
  */
 final class UpgradeMonitor {
     private final ControllerContext context;
     private final Backoff backoff = new Backoff();
-    private boolean isAsking;
+    private boolean isAttemptRunning;
     private boolean isPaused;
     private long pauseCount;
 
@@ -22,7 +24,7 @@ final class UpgradeMonitor {
         this.context = context;
     }
 
-    void turn(Set<ControllerEvents.Kind> events) {
+    void runTurn(Set<ControllerEvents.Kind> events) {
         if (events.contains(ControllerEvents.Kind.MEMBERS)) {
             // The last older member may just have been upgraded or removed.
             isPaused = false;
@@ -30,36 +32,36 @@ final class UpgradeMonitor {
         }
         if (!isDue()) {
             context.state().setOlderMembers(List.of());
-        } else if (!isAsking && !isPaused) {
-            isAsking = true;
+        } else if (!isAttemptRunning && !isPaused) {
+            isAttemptRunning = true;
             context.tasks()
-                    .then(
-                            CatalogSurvey.make(
+                    .onCompletion(
+                            CatalogSurvey.collect(
                                     context.main(), context.host().peers(), /* clusterId= */ 0),
-                            this::surveyed,
+                            this::handleSurvey,
                             _ -> pause());
         }
     }
 
     /**
-     * Whether the catalog is up to date, and wants older members refused as soon as the cluster has
-     * none.
+     * Whether the catalog is up to date, and says that older members are to be refused after the
+     * upgrade.
      */
     private boolean isDue() {
         return context.catalogSync().isCurrent() && context.store().awaitsUpgrade();
     }
 
-    private void surveyed(CatalogSurvey survey) {
-        List<String> older = survey.olderOrSilent(context.main());
+    private void handleSurvey(CatalogSurvey survey) {
+        List<String> older = survey.describeOlderOrSilentMembers(context.main());
         context.state().setOlderMembers(older);
         if (!isDue()) {
-            isAsking = false;
+            isAttemptRunning = false;
         } else if (older.isEmpty()) {
             context.tasks()
-                    .then(
-                            context.state().change(CatalogChange.Decide.REFUSAL),
+                    .onCompletion(
+                            context.state().propose(CatalogChange.Decide.REFUSE_OLDER_MEMBERS),
                             _ -> {
-                                isAsking = false;
+                                isAttemptRunning = false;
                                 backoff.reset();
                             },
                             _ -> pause());
@@ -69,11 +71,12 @@ final class UpgradeMonitor {
     }
 
     private void pause() {
-        isAsking = false;
+        isAttemptRunning = false;
         isPaused = true;
         long thisPause = ++pauseCount;
-        // The timer ends only this pause. An event may have ended it early, and another may have
-        // begun.
-        context.tasks().after(backoff.next(), () -> isPaused &= thisPause != pauseCount);
+        // The timer clears isPaused only if no later pause has begun. That can happen if an event
+        // ends this pause early.
+        context.tasks()
+                .schedule(backoff.nextPauseNanos(), () -> isPaused &= thisPause != pauseCount);
     }
 }

@@ -12,29 +12,33 @@ import org.jspecify.annotations.Nullable;
  * ends when either replica stops or the session ends.
  *
  * <p>A session has two connections, called <em>lanes</em>: one for small messages and one for bulk
- * data. To write, a contact enters the session's queue (<em>line</em>) for a lane, and waits for
- * its turn. A <em>run</em> is a number that identifies one start of a replica.
+ * data. To write, a contact enters the session's queue for a lane, and waits for its turn. A
+ * <em>run</em> is a number that identifies one start of a replica.
  *
  * <p>Only for the thread of {@link Links}, except where a method says so.
  */
 final class Contact {
     private final LinkSession session;
     private final LinkedReplica replica;
-    private final MemberLink.Remote remote;
+    private final MemberLink.RemoteReplica remote;
     private final long sinceNanos;
     private final Outflow outflow;
     private final Inflow inflow;
-    private final AtomicBoolean isInSmallLine = new AtomicBoolean();
+    private final AtomicBoolean isQueuedForSmallLane = new AtomicBoolean();
     private volatile boolean mustReportRemoval;
-    private boolean isInBulkLine;
+    private boolean isQueuedForBulkLane;
     private boolean hasArrivals;
 
     /** Whether the other side has reported that it is ready; see {@link #begin}. */
-    private boolean isConfirmed;
+    private boolean isRemoteReady;
 
     private boolean isClosed;
 
-    Contact(LinkSession session, LinkedReplica replica, MemberLink.Remote remote, Links links) {
+    Contact(
+            LinkSession session,
+            LinkedReplica replica,
+            MemberLink.RemoteReplica remote,
+            Links links) {
         this.session = session;
         this.replica = replica;
         this.remote = remote;
@@ -42,13 +46,16 @@ final class Contact {
         this.outflow =
                 new Outflow(
                         replica.clusterId(),
-                        replica.run(),
+                        replica.runNumber(),
                         remote.run(),
-                        links.queued().new Share(),
+                        links.sendBufferLimit().new Share(),
                         links.clock());
         this.inflow =
                 new Inflow(
-                        replica.receiver(), this::admits, replica.untaken(), this::enterSmallLine);
+                        replica.receiver(),
+                        this::admits,
+                        replica.receiveBufferShare(),
+                        this::queueForSmallLane);
     }
 
     /** The ID of the other replica. Any thread may call this. */
@@ -71,49 +78,50 @@ final class Contact {
      * call this.
      */
     boolean offer(Message message) {
-        boolean isTaken = outflow.offer(message);
-        if (isTaken) {
-            enterSmallLine();
+        boolean isQueued = outflow.offer(message);
+        if (isQueued) {
+            queueForSmallLane();
         }
-        return isTaken;
+        return isQueued;
     }
 
     /** Tells the other replica that its group has removed it. Any thread may call this. */
     void tellRemoved() {
         mustReportRemoval = true;
-        enterSmallLine();
+        queueForSmallLane();
     }
 
-    private void enterSmallLine() {
-        if (!isInSmallLine.get() && isInSmallLine.compareAndSet(false, true)) {
-            session.enterSmallLine(this);
+    private void queueForSmallLane() {
+        if (!isQueuedForSmallLane.get() && isQueuedForSmallLane.compareAndSet(false, true)) {
+            session.queueForSmallLane(this);
         }
     }
 
     private boolean admits(Message message) {
-        if (replica.gate().isRemoved(remoteId())) {
+        if (replica.filter().isRemoved(remoteId())) {
             // Tell it again, because a full inbox may have dropped the first report.
             tellRemoved();
             return false;
         }
         // A snapshot's message must come with its database, which never travels on a link.
-        return message.type() != MessageType.SNAP && replica.gate().admits(message);
+        return message.type() != MessageType.SNAP && replica.filter().admits(message);
     }
 
     /**
-     * Tells the other side that this side is ready. The other side sends no messages before that.
+     * Tells the other side that this side is ready, by sending a first flow-control report (TAKEN).
+     * The other side sends no messages before that.
      */
-    void begin(FrameWriter small) {
-        write(small, LinkFrame.Kind.TAKEN, /* value= */ 0);
+    void begin(FrameWriter smallLane) {
+        writeControlFrame(smallLane, LinkFrame.Kind.TAKEN, /* value= */ 0);
     }
 
-    private void write(FrameWriter small, LinkFrame.Kind kind, long value) {
-        small.write(kind, replica.clusterId(), replica.run(), remote.run(), value);
+    private void writeControlFrame(FrameWriter smallLane, LinkFrame.Kind kind, long value) {
+        smallLane.write(kind, replica.clusterId(), replica.runNumber(), remote.run(), value);
     }
 
     void handle(LinkFrame frame, @Nullable Message message) throws StreamFormatException {
         // Ignore a frame that was meant for another start of either replica.
-        if (frame.senderRun != remote.run() || frame.receiverRun != replica.run()) {
+        if (frame.senderRun != remote.run() || frame.receiverRun != replica.runNumber()) {
             return;
         }
         if (message != null) {
@@ -122,20 +130,20 @@ final class Contact {
                 session.queueDelivery(this);
             }
             if (frame.kind == LinkFrame.Kind.DATA) {
-                inflow.addData(frame.sequence, message, LinkFrame.HEADER_BYTES + frame.value);
+                inflow.addSequenced(frame.sequence, message, LinkFrame.HEADER_BYTES + frame.value);
             } else {
                 inflow.add(message);
             }
         } else if (frame.kind == LinkFrame.Kind.REMOVED) {
-            replica.receiver().removed(remoteId());
-        } else if (isConfirmed) {
+            replica.receiver().removalReportedBy(remoteId());
+        } else if (isRemoteReady) {
             // A TAKEN frame says how many bytes the other replica's raft loop has taken.
-            outflow.taken(frame.value);
-            enterSmallLine();
+            outflow.setTakenBytes(frame.value);
+            queueForSmallLane();
         } else {
             // The first TAKEN frame comes from the other side's begin().
-            isConfirmed = true;
-            replica.gained(this);
+            isRemoteReady = true;
+            replica.addContact(this);
         }
     }
 
@@ -151,52 +159,53 @@ final class Contact {
      * Writes this contact's reports and next messages to the small lane, and queues it again if it
      * has more.
      */
-    void takeSmallTurn(FrameWriter small) {
-        isInSmallLine.set(false);
+    void writeToSmallLane(FrameWriter smallLane) {
+        isQueuedForSmallLane.set(false);
         if (isClosed) {
             return;
         }
-        long taken = inflow.takeReport();
+        long taken = inflow.pollBytesToReport();
         if (taken > 0) {
-            write(small, LinkFrame.Kind.TAKEN, taken);
+            writeControlFrame(smallLane, LinkFrame.Kind.TAKEN, taken);
         }
-        boolean hasMore = outflow.writeSmall(small);
+        boolean hasMore = outflow.writeSmall(smallLane);
         if (mustReportRemoval) {
             mustReportRemoval = false;
-            write(small, LinkFrame.Kind.REMOVED, /* value= */ 0);
+            writeControlFrame(smallLane, LinkFrame.Kind.REMOVED, /* value= */ 0);
         }
         if (hasMore) {
-            enterSmallLine();
+            queueForSmallLane();
         }
-        enterLineForNextData();
+        queueForNextData();
     }
 
-    void takeBulkTurn(FrameWriter bulk) {
-        isInBulkLine = false;
+    void writeToBulkLane(FrameWriter bulkLane) {
+        isQueuedForBulkLane = false;
         if (!isClosed) {
-            outflow.writeBulk(bulk);
-            enterLineForNextData();
+            outflow.writeBulk(bulkLane);
+            queueForNextData();
         }
     }
 
     /** Enters the queue of the lane that the next append or proposal needs. */
-    private void enterLineForNextData() {
-        LinkLane next = outflow.nextLane();
+    private void queueForNextData() {
+        LinkLane next = outflow.prepareNextData();
         if (next == LinkLane.SMALL) {
-            enterSmallLine();
-        } else if (next == LinkLane.BULK && !isInBulkLine) {
-            isInBulkLine = true;
-            session.enterBulkLine(this);
+            queueForSmallLane();
+        } else if (next == LinkLane.BULK && !isQueuedForBulkLane) {
+            isQueuedForBulkLane = true;
+            session.queueForBulkLane(this);
         }
     }
 
     void close() {
-        // No message may follow the report that its sender is gone.
+        // Deliver the remaining messages now. None may reach the local replica after it has been
+        // told that the remote one is gone.
         deliver();
         isClosed = true;
         outflow.close();
-        if (isConfirmed) {
-            replica.lost(this);
+        if (isRemoteReady) {
+            replica.removeContact(this);
         }
     }
 }

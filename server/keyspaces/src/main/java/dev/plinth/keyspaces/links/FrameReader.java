@@ -25,12 +25,12 @@ final class FrameReader {
     }
 
     private static final LinkFrame.Kind[] KINDS = LinkFrame.Kind.values();
-    private static final int HEADER_NUMBERS = LinkFrame.HEADER_BYTES / Long.BYTES;
+    private static final int HEADER_LONGS = LinkFrame.HEADER_BYTES / Long.BYTES;
 
     private final SplitFieldReader fields = new SplitFieldReader(StreamDecoder.FRAME_BYTES_MAX);
     private final LinkFrame frame = new LinkFrame();
     private final Handler handler;
-    private int numbersRead;
+    private int headerLongsRead;
 
     FrameReader(Handler handler) {
         this.handler = handler;
@@ -42,11 +42,11 @@ final class FrameReader {
      */
     void read(ByteBuf in) throws StreamFormatException {
         while (true) {
-            while (numbersRead < HEADER_NUMBERS) {
+            while (headerLongsRead < HEADER_LONGS) {
                 if (!fields.readNumber(in)) {
                     return;
                 }
-                storeHeaderNumber(fields.number());
+                storeHeaderLong(fields.takeNumber());
             }
             Message message = null;
             if (hasMessage()) {
@@ -54,9 +54,9 @@ final class FrameReader {
                 if (encoded == null) {
                     return;
                 }
-                message = MessageDecoder.message(encoded);
+                message = MessageDecoder.decodeMessage(encoded);
             }
-            numbersRead = 0;
+            headerLongsRead = 0;
             handler.handle(frame, message);
         }
     }
@@ -65,8 +65,8 @@ final class FrameReader {
         return frame.kind == LinkFrame.Kind.MESSAGE || frame.kind == LinkFrame.Kind.DATA;
     }
 
-    private void storeHeaderNumber(long number) throws StreamFormatException {
-        switch (numbersRead++) {
+    private void storeHeaderLong(long number) throws StreamFormatException {
+        switch (headerLongsRead++) {
             case 0 -> {
                 int kind = (int) (number >>> LinkFrame.SEQUENCE_BITS);
                 if (kind >= KINDS.length) {
@@ -77,6 +77,7 @@ final class FrameReader {
             }
             case 1 -> frame.clusterId = number;
             case 2 -> {
+                // A run is a number that identifies one start of a replica.
                 frame.senderRun = (int) (number >>> Integer.SIZE);
                 frame.receiverRun = (int) number;
             }

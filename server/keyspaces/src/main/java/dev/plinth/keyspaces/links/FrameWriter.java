@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes {@linkplain LinkFrame frames} directly into the buffers of one connection, so that many
- * frames share a buffer.
+ * frames share a buffer. In a frame's header, a <em>run</em> is a number that identifies one start
+ * of a replica.
  */
 final class FrameWriter {
     private static final WireForm FORM = WireForm.V3_7;
@@ -37,7 +38,7 @@ final class FrameWriter {
         return wire.isWritable();
     }
 
-    /** Writes a frame without a message. */
+    /** Writes a frame without a message. The meaning of {@code value} depends on the kind. */
     void write(LinkFrame.Kind kind, long clusterId, int senderRun, int receiverRun, long value) {
         writeHeaderStart(
                         LinkFrame.HEADER_BYTES,
@@ -69,13 +70,13 @@ final class FrameWriter {
 
     @SuppressWarnings("EnumOrdinal") // the ordinals are the numbers on the wire
     private ByteBuf writeHeaderStart(
-            int size,
+            int frameBytes,
             LinkFrame.Kind kind,
             long sequence,
             long clusterId,
             int senderRun,
             int receiverRun) {
-        return bufferWithRoom(size)
+        return bufferWithRoom(frameBytes)
                 .writeLong((long) kind.ordinal() << LinkFrame.SEQUENCE_BITS | sequence)
                 .writeLong(clusterId)
                 .writeInt(senderRun)

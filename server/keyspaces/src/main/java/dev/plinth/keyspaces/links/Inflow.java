@@ -12,52 +12,54 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
 /**
- * Receives the messages for one replica from its counterpart on one link. It restores the order of
- * appends and proposals that came over different lanes, which are the link's two connections. It
- * also counts the bytes that raft has taken, which the sender needs for its flow control. Only for
- * the thread of {@link Links}.
+ * Receives the messages that one replica gets from the same keyspace's replica on another member.
+ * They come over a link's two connections, its <em>lanes</em>, so this class restores the order of
+ * appends and proposals. It also counts the bytes that raft has taken, which the sender needs for
+ * its flow control. Only for the thread of {@link Links}.
  */
 final class Inflow {
     /** The sender gets a report once raft has taken this many further bytes. */
     private static final long REPORT_BYTES = 32 << 10;
 
-    private record Early(long sequence, Message message, long bytes) {}
+    private record OutOfOrderMessage(long sequence, Message message, long bytes) {}
 
     private final MessageReceiver receiver;
-    private final Predicate<Message> gate;
-    private final LinkBufferLimit.Share share;
-    private final Runnable reportDue;
+    private final Predicate<Message> filter;
+    private final LinkBufferLimit.Share bufferShare;
+    private final Runnable onReportDue;
 
     /**
-     * The messages that arrived before their predecessor. They are in order, because they all came
-     * over one lane, and the missing message is the next on the other.
+     * The messages that arrived before their predecessor. They need no sorting, because they all
+     * came over one lane, while the missing message is the next one on the other lane.
      */
-    private final Deque<Early> early = new ArrayDeque<>(0);
+    private final Deque<OutOfOrderMessage> outOfOrder = new ArrayDeque<>(0);
 
     private final List<Message> arrived = new ArrayList<>();
     private final AtomicLong takenBytes = new AtomicLong();
-    private long earlyBytes;
+    private long outOfOrderBytes;
     private long arrivedBytes;
     private long nextSequence;
     private volatile long reportedBytes;
 
     /**
-     * @param reportDue runs on any thread when {@link #takeReport} has something to report
+     * @param bufferShare counts this replica's buffered bytes toward the limit for the links'
+     *     buffers
+     * @param onReportDue runs on any thread when {@link #pollBytesToReport} has something to report
      */
     Inflow(
             MessageReceiver receiver,
-            Predicate<Message> gate,
-            LinkBufferLimit.Share share,
-            Runnable reportDue) {
+            Predicate<Message> filter,
+            LinkBufferLimit.Share bufferShare,
+            Runnable onReportDue) {
         this.receiver = receiver;
-        this.gate = gate;
-        this.share = share;
-        this.reportDue = reportDue;
+        this.filter = filter;
+        this.bufferShare = bufferShare;
+        this.onReportDue = onReportDue;
     }
 
-    /** Queues a message for {@link #deliver}, unless the gate refuses it. */
+    /** Queues a message for {@link #deliver}, unless the filter refuses it. */
     void add(Message message) {
-        if (gate.test(message)) {
+        if (filter.test(message)) {
             arrived.add(message);
         }
     }
@@ -66,33 +68,34 @@ final class Inflow {
      * Adds an append or a proposal with the sequence number {@code number}. If it is early, it
      * waits for its predecessors.
      */
-    void addData(long number, Message message, long bytes) throws StreamFormatException {
+    void addSequenced(long number, Message message, long bytes) throws StreamFormatException {
         if (number != nextSequence) {
-            if (number < nextSequence || earlyBytes >= Outflow.WINDOW_BYTES) {
+            if (number < nextSequence || outOfOrderBytes >= Outflow.WINDOW_BYTES) {
                 throw new StreamFormatException(
                         "got data " + number + " instead of " + nextSequence);
             }
-            early.add(new Early(number, message, bytes));
-            earlyBytes += bytes;
+            outOfOrder.add(new OutOfOrderMessage(number, message, bytes));
+            outOfOrderBytes += bytes;
             return;
         }
         addNext(message, bytes);
-        while (!early.isEmpty() && early.getFirst().sequence() == nextSequence) {
-            Early next = early.removeFirst();
-            earlyBytes -= next.bytes();
+        while (!outOfOrder.isEmpty() && outOfOrder.getFirst().sequence() == nextSequence) {
+            OutOfOrderMessage next = outOfOrder.removeFirst();
+            outOfOrderBytes -= next.bytes();
             addNext(next.message(), next.bytes());
         }
     }
 
     private void addNext(Message message, long bytes) {
         nextSequence++;
-        // When the buffers are full, drop appends, which raft sends again, but not proposals, which
-        // it does not. A dropped append counts as taken, so that the sender can go on.
-        if (message.type() != MessageType.PROP && share.isFull()) {
+        // When the buffers are full, drop appends, because raft sends them again. Keep proposals,
+        // because raft does not resend those. A dropped append counts as taken, so that the sender
+        // can go on.
+        if (message.type() != MessageType.PROP && bufferShare.isFull()) {
             countTaken(bytes);
             return;
         }
-        share.add(bytes);
+        bufferShare.add(bytes);
         arrivedBytes += bytes;
         add(message);
     }
@@ -101,25 +104,25 @@ final class Inflow {
     void deliver() {
         long bytes = arrivedBytes;
         arrivedBytes = 0;
-        Runnable taken =
+        Runnable onTaken =
                 bytes == 0
                         ? () -> {}
                         : () -> {
-                            share.add(-bytes);
+                            bufferShare.add(-bytes);
                             countTaken(bytes);
                         };
         List<Message> messages =
                 arrived.size() == 1 ? List.of(arrived.getFirst()) : List.copyOf(arrived);
         arrived.clear();
-        if (messages.isEmpty() || !receiver.receive(messages, taken)) {
-            taken.run();
+        if (messages.isEmpty() || !receiver.receive(messages, onTaken)) {
+            onTaken.run();
         }
     }
 
     /** Counts bytes that raft has taken, or that were dropped. Any thread may call this. */
     private void countTaken(long bytes) {
         if (takenBytes.addAndGet(bytes) - reportedBytes >= REPORT_BYTES) {
-            reportDue.run();
+            onReportDue.run();
         }
     }
 
@@ -127,7 +130,7 @@ final class Inflow {
      * Returns the total bytes that raft has taken, for a report to the sender; 0 if too few are new
      * since the last report.
      */
-    long takeReport() {
+    long pollBytesToReport() {
         long taken = takenBytes.get();
         if (taken - reportedBytes < REPORT_BYTES) {
             return 0;

@@ -18,8 +18,8 @@ public final class LinkConnection {
     private final Clock clock;
     private final FrameReader reader;
     private @Nullable FrameWriter writer;
-    private Runnable abort = () -> {};
-    private long heardNanos;
+    private Runnable abortOpening = () -> {};
+    private long lastHeardNanos;
     private int silentTicks;
 
     LinkConnection(LinkSession session, LinkLane lane, Clock clock) {
@@ -47,8 +47,8 @@ public final class LinkConnection {
      * Sets the action that aborts the attempt to open this connection. It runs if the session ends
      * before the connection is open.
      */
-    public void whenClosed(Runnable action) {
-        abort = action;
+    public void setAbortAction(Runnable action) {
+        abortOpening = action;
         if (session.isClosed()) {
             action.run();
         }
@@ -61,7 +61,7 @@ public final class LinkConnection {
             return;
         }
         writer = new FrameWriter(wire);
-        hear();
+        noteSignOfLife();
         session.opened(lane);
     }
 
@@ -73,13 +73,13 @@ public final class LinkConnection {
         if (session.isClosed() || writer == null) {
             return;
         }
-        if (clock.monotonicNanos() - heardNanos >= MessageReceiver.PROPOSAL_WAIT_NANOS_MAX) {
+        if (clock.monotonicNanos() - lastHeardNanos >= MessageReceiver.PROPOSAL_WAIT_NANOS_MAX) {
             // The other side sends regularly, so this process was probably frozen. The clients of
             // the proposals in this data may have given up.
             session.close("the received data is too old");
             return;
         }
-        hear();
+        noteSignOfLife();
         try {
             reader.read(bytes);
         } catch (StreamFormatException e) {
@@ -92,7 +92,7 @@ public final class LinkConnection {
      * each replica gets its messages as one batch.
      */
     public void readComplete() {
-        session.deliver();
+        session.deliverArrivals();
     }
 
     public void writable() {
@@ -111,13 +111,13 @@ public final class LinkConnection {
     public void refused(String reason) {
         if (!session.isClosed()) {
             session.close(reason);
-            session.link().foundEmpty();
+            session.link().dialFoundNoReplicas();
         }
     }
 
     /** Notes a sign of life from the other side. */
-    void hear() {
-        heardNanos = clock.monotonicNanos();
+    void noteSignOfLife() {
+        lastHeardNanos = clock.monotonicNanos();
         silentTicks = 0;
     }
 
@@ -125,7 +125,7 @@ public final class LinkConnection {
      * Counts a tick, and returns the number of ticks since data last arrived. Unlike a clock, ticks
      * leave out the time during which this process stalls.
      */
-    int tick() {
+    int countSilentTick() {
         return ++silentTicks;
     }
 
@@ -141,7 +141,7 @@ public final class LinkConnection {
         if (writer != null) {
             writer.close();
         } else {
-            abort.run();
+            abortOpening.run();
         }
     }
 }

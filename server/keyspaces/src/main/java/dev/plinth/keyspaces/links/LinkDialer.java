@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.links;
 
-/** Opens connections to other members, which pass them to {@link Links#accept}. */
+/** Opens connections to other members. The other member passes each one to {@link Links#accept}. */
 public interface LinkDialer {
     /**
      * Starts to connect to a peer URL. It later calls {@link LinkConnection#opened}, {@link

@@ -1,7 +1,8 @@
 package dev.plinth.keyspaces.links;
 
 /**
- * The header of a frame on a link between two members: four big-endian numbers.
+ * The header of a frame on a <em>link</em>, which carries the raft messages of all keyspaces
+ * between two members. It consists of four big-endian longs.
  *
  * <pre>
  *  kind (1 byte), sequence (7) | cluster ID (8) | sender's run (4), receiver's run (4) | value (8)
@@ -18,9 +19,9 @@ final class LinkFrame {
     /** The kinds of frames. Their ordinals are their numbers on the wire. */
     enum Kind {
         /**
-         * Keeps the connection alive. With a cluster ID, it also asks the receiver to start that
-         * replica first. Release 0.4.0 ignores the ID, but would refuse a new kind of frame for
-         * that request.
+         * A heartbeat, which keeps the connection alive. With a cluster ID, it also asks the
+         * receiver to start that keyspace's replica before others. That request has no kind of its
+         * own, because release 0.4.0 would refuse an unknown kind, but ignores the ID.
          */
         BEAT,
         /** A replica runs at the sender. The value is its ID. */

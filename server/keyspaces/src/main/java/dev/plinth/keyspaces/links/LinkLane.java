@@ -1,6 +1,9 @@
 package dev.plinth.keyspaces.links;
 
-/** The two connections of a link, in the order in which they are opened. */
+/**
+ * The two connections of a <em>link</em>, which carries the raft messages of all keyspaces between
+ * two members. They are opened in this order.
+ */
 public enum LinkLane {
     /**
      * Carries large appends and proposals, and also small ones of a keyspace that has much data in

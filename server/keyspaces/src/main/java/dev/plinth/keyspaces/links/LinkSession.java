@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The connections are called <em>lanes</em>: {@code bulk} carries large messages, and {@code
  * small} the rest. Each keyspace that runs on both members has a {@link Contact}, which waits in a
- * lane's queue (<em>line</em>) for its turn to write.
+ * lane's queue for its turn to write.
  *
  * <p>Only for the thread of {@link Links}, except where a method says so.
  */
@@ -31,13 +31,13 @@ final class LinkSession {
     private final LinkConnection bulk;
     private final LinkConnection small;
     private final LongObjectHashMap<Contact> contacts = new LongObjectHashMap<>();
-    private final Queue<Contact> smallLine = new ConcurrentLinkedQueue<>();
-    private final Queue<Contact> bulkLine = new ArrayDeque<>();
-    private final List<Contact> arrivals = new ArrayList<>();
+    private final Queue<Contact> smallLaneQueue = new ConcurrentLinkedQueue<>();
+    private final Queue<Contact> bulkLaneQueue = new ArrayDeque<>();
+    private final List<Contact> contactsWithArrivals = new ArrayList<>();
     private final AtomicBoolean areWritesScheduled = new AtomicBoolean();
-    private final Runnable writes = this::writeWaiting;
+    private final Runnable writeTask = this::writeQueuedFrames;
     private int ticks;
-    private long bulkBeatNanos;
+    private long lastBulkBeatNanos;
     private boolean isBegun;
     private boolean isClosed;
 
@@ -47,7 +47,7 @@ final class LinkSession {
         this.id = id;
         this.bulk = new LinkConnection(this, LinkLane.BULK, links.clock());
         this.small = new LinkConnection(this, LinkLane.SMALL, links.clock());
-        this.bulkBeatNanos = links.clock().monotonicNanos();
+        this.lastBulkBeatNanos = links.clock().monotonicNanos();
     }
 
     MemberLink link() {
@@ -63,6 +63,8 @@ final class LinkSession {
     }
 
     boolean hasLastedATick() {
+        // The first tick may come right after the start, so only the second proves a whole
+        // interval.
         return ticks > 1;
     }
 
@@ -76,7 +78,7 @@ final class LinkSession {
      */
     void opened(LinkLane lane) {
         if (lane == LinkLane.BULK) {
-            link.halfOpened(this);
+            link.firstLaneOpened(this);
         } else if (bulk.isOpen()) {
             link.opened(this);
         } else {
@@ -88,10 +90,10 @@ final class LinkSession {
     void begin() {
         isBegun = true;
         ticks = 0;
-        bulk.hear();
+        bulk.noteSignOfLife();
         links.replicas().forEach(replica -> announce(LinkFrame.Kind.PRESENT, replica));
-        signal(small, LinkFrame.Kind.LISTED);
-        links.replicas().forEach(this::requestIfAwaited);
+        sendEmptyFrame(small, LinkFrame.Kind.LISTED);
+        links.replicas().forEach(this::requestStartIfAwaited);
     }
 
     private void announce(LinkFrame.Kind kind, LinkedReplica replica) {
@@ -99,13 +101,13 @@ final class LinkSession {
                 .write(
                         kind,
                         replica.clusterId(),
-                        replica.run(),
+                        replica.runNumber(),
                         /* receiverRun= */ 0,
                         replica.id());
         scheduleWrites();
     }
 
-    private void signal(LinkConnection connection, LinkFrame.Kind kind) {
+    private void sendEmptyFrame(LinkConnection connection, LinkFrame.Kind kind) {
         connection
                 .writer()
                 .write(
@@ -117,22 +119,22 @@ final class LinkSession {
         scheduleWrites();
     }
 
-    void started(LinkedReplica replica) {
+    void replicaStarted(LinkedReplica replica) {
         announce(LinkFrame.Kind.PRESENT, replica);
         openContact(replica.clusterId());
     }
 
     /**
      * Asks the other member to start its replica of a keyspace, if a client waits for it here. The
-     * request is a BEAT with the keyspace's cluster ID.
+     * request is a heartbeat frame (BEAT) with the keyspace's cluster ID.
      */
-    void requestIfAwaited(LinkedReplica replica) {
+    void requestStartIfAwaited(LinkedReplica replica) {
         if (replica.isAwaited()) {
             announce(LinkFrame.Kind.BEAT, replica);
         }
     }
 
-    void stopped(LinkedReplica replica) {
+    void replicaStopped(LinkedReplica replica) {
         closeContact(replica.clusterId());
         announce(LinkFrame.Kind.ABSENT, replica);
     }
@@ -140,7 +142,7 @@ final class LinkSession {
     /** Creates a keyspace's contact, if its replicas run on both members. */
     private void openContact(long clusterId) {
         LinkedReplica replica = links.replica(clusterId);
-        MemberLink.Remote remote = link.confirmedRemote(clusterId);
+        MemberLink.RemoteReplica remote = link.confirmedRemote(clusterId);
         if (replica != null && remote != null) {
             Contact contact = new Contact(this, replica, remote, links);
             contacts.put(clusterId, contact);
@@ -163,26 +165,28 @@ final class LinkSession {
         switch (frame.kind) {
             case BEAT -> {
                 if (frame.clusterId != 0) {
-                    links.requested(frame.clusterId);
+                    links.handleStartRequest(frame.clusterId);
                 }
             }
             case PRESENT -> {
-                if (!ReplicaIds.isOn(frame.value, link.memberId())) {
+                if (!ReplicaIds.isOnMember(frame.value, link.memberId())) {
                     throw new StreamFormatException(
                             "replica "
                                     + MemberIds.text(frame.value)
                                     + " belongs to another member");
                 }
                 closeContact(frame.clusterId);
-                link.present(frame.clusterId, new MemberLink.Remote(frame.value, frame.senderRun));
+                link.markPresent(
+                        frame.clusterId,
+                        new MemberLink.RemoteReplica(frame.value, frame.senderRun));
                 openContact(frame.clusterId);
             }
             case ABSENT -> {
                 closeContact(frame.clusterId);
-                link.absent(frame.clusterId);
+                link.markAbsent(frame.clusterId);
             }
             // The list is complete, so the replicas that it has not named have stopped.
-            case LISTED -> link.endUnconfirmed();
+            case LISTED -> link.reportUnconfirmedAsEnded();
             case TAKEN, REMOVED, MESSAGE, DATA -> {
                 Contact contact = contacts.get(frame.clusterId);
                 if (contact != null) {
@@ -192,35 +196,39 @@ final class LinkSession {
         }
     }
 
+    /**
+     * Notes that a contact has received messages, which {@link #deliverArrivals} will pass to its
+     * replica.
+     */
     void queueDelivery(Contact contact) {
-        arrivals.add(contact);
+        contactsWithArrivals.add(contact);
     }
 
-    void deliver() {
-        for (int i = 0; i < arrivals.size(); i++) {
-            arrivals.get(i).deliver();
+    void deliverArrivals() {
+        for (int i = 0; i < contactsWithArrivals.size(); i++) {
+            contactsWithArrivals.get(i).deliver();
         }
-        arrivals.clear();
+        contactsWithArrivals.clear();
     }
 
     /** Any thread may call this. */
-    void enterSmallLine(Contact contact) {
-        smallLine.add(contact);
+    void queueForSmallLane(Contact contact) {
+        smallLaneQueue.add(contact);
         scheduleWrites();
     }
 
-    void enterBulkLine(Contact contact) {
-        bulkLine.add(contact);
+    void queueForBulkLane(Contact contact) {
+        bulkLaneQueue.add(contact);
     }
 
     /** Any thread may call this. */
     void scheduleWrites() {
         if (!areWritesScheduled.get() && areWritesScheduled.compareAndSet(false, true)) {
-            links.execute(writes);
+            links.execute(writeTask);
         }
     }
 
-    private void writeWaiting() {
+    private void writeQueuedFrames() {
         areWritesScheduled.set(false);
         if (!isBegun || isClosed) {
             return;
@@ -234,12 +242,12 @@ final class LinkSession {
     }
 
     private void writeLanes(FrameWriter smallOut, FrameWriter bulkOut) {
-        while (smallOut.isWritable() && !smallLine.isEmpty()) {
-            smallLine.remove().takeSmallTurn(smallOut);
+        while (smallOut.isWritable() && !smallLaneQueue.isEmpty()) {
+            smallLaneQueue.remove().writeToSmallLane(smallOut);
         }
         smallOut.flush();
-        while (bulkOut.isWritable() && !bulkLine.isEmpty()) {
-            bulkLine.remove().takeBulkTurn(bulkOut);
+        while (bulkOut.isWritable() && !bulkLaneQueue.isEmpty()) {
+            bulkLaneQueue.remove().writeToBulkLane(bulkOut);
         }
         bulkOut.flush();
     }
@@ -248,23 +256,23 @@ final class LinkSession {
         ticks++;
         Links.Ticks limits = links.ticks();
         if (!isBegun) {
-            if (ticks > limits.patience()) {
+            if (ticks > limits.longTimeout()) {
                 close("no response");
             }
-        } else if (small.tick() > limits.election()) {
+        } else if (small.countSilentTick() > limits.electionTimeout()) {
             close("the member is silent");
-            link.endUnconfirmed();
-        } else if (bulk.tick() > limits.patience()) {
+            link.reportUnconfirmedAsEnded();
+        } else if (bulk.countSilentTick() > limits.longTimeout()) {
             close("the connection for large messages is silent");
         } else {
-            beat(small);
-            // This beat goes by the clock and not by ticks: the ticks of a busy process come late,
-            // and after seconds of silence the other member would conclude that it was frozen
-            // itself, and close the session.
+            sendBeat(small);
+            // This beat goes by the clock and not by ticks, because the ticks of a busy process
+            // come late. After seconds of silence, the other member would conclude that its own
+            // process had been frozen, and would close the session.
             long now = links.clock().monotonicNanos();
-            if (now - bulkBeatNanos >= limits.second() * links.tickNanos()) {
-                bulkBeatNanos = now;
-                beat(bulk);
+            if (now - lastBulkBeatNanos >= limits.perSecond() * links.tickNanos()) {
+                lastBulkBeatNanos = now;
+                sendBeat(bulk);
             }
         }
     }
@@ -273,9 +281,9 @@ final class LinkSession {
      * Sends a sign of life, unless the send buffer is full. The waiting data then serves the same
      * purpose.
      */
-    private void beat(LinkConnection connection) {
+    private void sendBeat(LinkConnection connection) {
         if (connection.writer().isWritable()) {
-            signal(connection, LinkFrame.Kind.BEAT);
+            sendEmptyFrame(connection, LinkFrame.Kind.BEAT);
         }
     }
 

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 
 /**
  * The byte stream below a {@link LinkConnection}: a socket, or a simulated one. Bytes arrive in
- * order, up to the point where it breaks. No method calls the connection back before it returns.
+ * order until the stream breaks. No method calls back into the connection synchronously.
  */
 public interface LinkWire {
     ByteBuf allocate(int bytes);

@@ -15,9 +15,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The raft transport of one replica. It sends messages over the {@link Links} to the keyspace's
- * replicas on other members. It has a {@link Contact} for each of them that it can reach. Any
- * thread may use it.
+ * The raft transport of one replica of a keyspace. It sends messages to the keyspace's other
+ * replicas over the {@link Links}, the connections between members that all keyspaces share. It has
+ * a {@link Contact} for each replica that it can reach. Any thread may use it.
  */
 public final class LinkedReplica implements PeerTransport, AutoCloseable {
     /** Sends snapshots, which do not travel on links. */
@@ -29,17 +29,17 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         boolean offer(Message message, long memberId);
 
         /** Reports that a replica is in contact again, possibly after a restart. */
-        default void returned(long replicaId) {}
+        default void reconnected(long replicaId) {}
     }
 
     private final Links links;
     private final long clusterId;
     private final long id;
-    private final int run;
+    private final int runNumber;
     private final MessageReceiver receiver;
-    private final MessageFilter gate;
+    private final MessageFilter filter;
     private final Snapshots snapshots;
-    private final LinkBufferLimit.Share untaken;
+    private final LinkBufferLimit.Share receiveBufferShare;
 
     /** An array, because there are few contacts, and a map would box the ID for each message. */
     private volatile Contact[] contacts = {};
@@ -61,11 +61,11 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         this.links = links;
         this.clusterId = clusterId;
         this.id = id;
-        this.run = links.newRun();
+        this.runNumber = links.newRunNumber();
         this.receiver = receiver;
-        this.gate = new MessageFilter(id, log);
+        this.filter = new MessageFilter(id, log);
         this.snapshots = snapshots;
-        this.untaken = links.untaken().new Share();
+        this.receiveBufferShare = links.receiveBufferLimit().new Share();
     }
 
     long clusterId() {
@@ -77,8 +77,8 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     }
 
     /** The number that identifies this start of the replica. */
-    int run() {
-        return run;
+    int runNumber() {
+        return runNumber;
     }
 
     MessageReceiver receiver() {
@@ -86,13 +86,13 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     }
 
     /** Counts the received bytes that this replica's raft loop has not taken yet. */
-    LinkBufferLimit.Share untaken() {
-        return untaken;
+    LinkBufferLimit.Share receiveBufferShare() {
+        return receiveBufferShare;
     }
 
     /** The filter for incoming messages, which knows the replicas that the group has removed. */
-    public MessageFilter gate() {
-        return gate;
+    public MessageFilter filter() {
+        return filter;
     }
 
     private @Nullable Contact contact(long replicaId) {
@@ -116,20 +116,20 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
                     receiver.snapshotSent(to, false);
                 }
             } else if (contact == null || !contact.offer(message)) {
-                notSent(message);
+                handleUnsent(message);
             }
         }
     }
 
-    private void notSent(Message message) {
+    private void handleUnsent(Message message) {
         switch (message.type()) {
             case APP -> receiver.unreachable(message.to());
-            case PROP -> hold(message);
+            case PROP -> holdProposal(message);
             default -> {}
         }
     }
 
-    private synchronized void hold(Message proposal) {
+    private synchronized void holdProposal(Message proposal) {
         Contact gainedMeanwhile = contact(proposal.to());
         if (gainedMeanwhile != null && gainedMeanwhile.offer(proposal)) {
             return;
@@ -157,13 +157,13 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
      */
     @Override
     public synchronized void setMembers(ClusterView view) {
-        gate.setRemoved(Set.copyOf(view.removed()));
+        filter.setRemoved(Set.copyOf(view.removedIds()));
         for (Contact contact : contacts) {
             tellIfRemoved(contact);
         }
         if (!isStarted && !isClosed) {
             isStarted = true;
-            links.execute(() -> links.started(this));
+            links.execute(() -> links.replicaStarted(this));
         }
     }
 
@@ -173,7 +173,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
      */
     public synchronized void setAwaited(boolean isAwaitedNow) {
         if (isAwaitedNow && !isAwaited) {
-            links.execute(() -> links.awaited(this));
+            links.execute(() -> links.requestRemoteStarts(this));
         }
         isAwaited = isAwaitedNow;
     }
@@ -183,7 +183,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     }
 
     private void tellIfRemoved(Contact contact) {
-        if (gate.isRemoved(contact.remoteId())) {
+        if (filter.isRemoved(contact.remoteId())) {
             contact.tellRemoved();
         }
     }
@@ -191,7 +191,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     @Override
     public OptionalLong connectedSinceNanos(long replicaId) {
         Contact contact = contact(replicaId);
-        return contact == null || gate.isRemoved(replicaId)
+        return contact == null || filter.isRemoved(replicaId)
                 ? OptionalLong.empty()
                 : OptionalLong.of(contact.sinceNanos());
     }
@@ -207,11 +207,11 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
 
     @Override
     public Set<Long> removedIds() {
-        return gate.removed();
+        return filter.removed();
     }
 
     /** Adds a contact that has become ready, and sends it the proposals that have waited for it. */
-    void gained(Contact contact) {
+    void addContact(Contact contact) {
         synchronized (this) {
             MessageQueue queue = takeHeld(contact.remoteId());
             if (queue != null) {
@@ -224,12 +224,12 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
             contacts = more;
             tellIfRemoved(contact);
         }
-        snapshots.returned(contact.remoteId());
+        snapshots.reconnected(contact.remoteId());
         receiver.connected(contact.remoteId());
         receiver.contactChanged();
     }
 
-    void lost(Contact contact) {
+    void removeContact(Contact contact) {
         synchronized (this) {
             contacts =
                     Arrays.stream(contacts)
@@ -243,19 +243,20 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     /**
      * Reports that another replica has stopped, and drops the proposals that have waited for it.
      */
-    void ended(long replicaId) {
+    void remoteReplicaStopped(long replicaId) {
         var _ = takeHeld(replicaId);
-        receiver.ended(replicaId);
+        receiver.processEnded(replicaId);
     }
 
     /** Tells the others that this replica has stopped. */
     @Override
     public synchronized void close() {
         if (isStarted && !isClosed) {
-            links.execute(() -> links.stopped(this));
+            links.execute(() -> links.replicaStopped(this));
         }
         isClosed = true;
-        // Its loop will not take what is left in its inbox.
-        untaken.close();
+        // Stop counting the messages in the inbox, because the replica's raft loop will never take
+        // them.
+        receiveBufferShare.close();
     }
 }

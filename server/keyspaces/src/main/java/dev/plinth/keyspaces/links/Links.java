@@ -50,11 +50,12 @@ public final class Links {
     /**
      * Times as numbers of ticks.
      *
-     * @param second one second
-     * @param election the election timeout
-     * @param patience how long to wait for a handshake, and for a sign of life on the bulk lane
+     * @param perSecond one second
+     * @param electionTimeout the election timeout
+     * @param longTimeout how long to wait for a handshake, and for a sign of life on the lane for
+     *     bulk data
      */
-    record Ticks(long second, long election, long patience) {}
+    record Ticks(long perSecond, long electionTimeout, long longTimeout) {}
 
     private static final long SECOND_NANOS = 1_000_000_000L;
 
@@ -62,19 +63,19 @@ public final class Links {
      * The maximum number of links to members that this one does not know. There must be a limit,
      * because whoever dials can claim any ID.
      */
-    private static final int STRANGERS_MAX = 64;
+    private static final int UNKNOWN_MEMBERS_MAX = 64;
 
     private final long localId;
     private final Environment environment;
     private final long tickNanos;
     private final Ticks ticks;
-    private final LinkBufferLimit queued;
-    private final LinkBufferLimit untaken;
-    private final AtomicInteger runs;
+    private final LinkBufferLimit sendBufferLimit;
+    private final LinkBufferLimit receiveBufferLimit;
+    private final AtomicInteger runCounter;
     private final Map<Long, LinkedReplica> replicas = new LinkedHashMap<>();
     private final Map<Long, MemberLink> links = new LinkedHashMap<>();
     private @Nullable ClusterView lastMembers;
-    private volatile LongConsumer onRequest = _ -> {};
+    private volatile LongConsumer onStartRequest = _ -> {};
     private volatile LongPredicate isCold = _ -> false;
     private boolean isClosed;
 
@@ -88,9 +89,9 @@ public final class Links {
         long election = settings.electionNanos() / tickNanos;
         long second = SECOND_NANOS / tickNanos;
         this.ticks = new Ticks(second, election, Math.max(5 * second, 2 * election));
-        this.queued = new LinkBufferLimit(settings.bytesMax());
-        this.untaken = new LinkBufferLimit(settings.bytesMax());
-        this.runs = new AtomicInteger(environment.random().nextInt());
+        this.sendBufferLimit = new LinkBufferLimit(settings.bytesMax());
+        this.receiveBufferLimit = new LinkBufferLimit(settings.bytesMax());
+        this.runCounter = new AtomicInteger(environment.random().nextInt());
     }
 
     /**
@@ -108,19 +109,19 @@ public final class Links {
     }
 
     /**
-     * Sets the listener that gets the cluster ID of a keyspace whose replica another member
-     * {@linkplain LinkedReplica#setAwaited asks} this one to start. It must not block. Any thread
+     * Sets the listener for {@linkplain LinkedReplica#setAwaited requests} of other members to
+     * start a replica here. It receives the keyspace's cluster ID, and must not block. Any thread
      * may call this.
      */
-    public void onRequest(LongConsumer listener) {
-        onRequest = listener;
+    public void setStartRequestListener(LongConsumer listener) {
+        onStartRequest = listener;
     }
 
     /**
      * Sets the test of whether a member's process is still warming up. The test is also asked about
      * this member. Any thread may call this.
      */
-    public void askForColdMembers(LongPredicate isMemberCold) {
+    public void setIsColdTest(LongPredicate isMemberCold) {
         isCold = isMemberCold;
     }
 
@@ -157,14 +158,14 @@ public final class Links {
      */
     public @Nullable LinkConnection accept(long memberId, long sessionId, LinkLane lane) {
         ClusterView members = environment.members().get();
-        boolean isOneTooMany =
+        boolean exceedsUnknownLimit =
                 !links.containsKey(memberId)
                         && !members.members().containsKey(memberId)
-                        && links.size() >= members.members().size() + STRANGERS_MAX;
+                        && links.size() >= members.members().size() + UNKNOWN_MEMBERS_MAX;
         if (replicas.isEmpty()
                 || memberId == localId
-                || members.removed().contains(memberId)
-                || isOneTooMany) {
+                || members.removedIds().contains(memberId)
+                || exceedsUnknownLimit) {
             return null;
         }
         return linkTo(memberId).accept(sessionId, lane);
@@ -178,7 +179,7 @@ public final class Links {
      * Size of the appends and proposals that count against the limits. Any thread may call this.
      */
     public long waitingBytes() {
-        return queued.bytes() + untaken.bytes();
+        return sendBufferLimit.bytes() + receiveBufferLimit.bytes();
     }
 
     /** Ends all links for good. */
@@ -204,7 +205,7 @@ public final class Links {
             return;
         }
         lastMembers = members;
-        for (long id : members.removed()) {
+        for (long id : members.removedIds()) {
             MemberLink gone = links.remove(id);
             if (gone != null) {
                 gone.close("the member was removed");
@@ -217,16 +218,16 @@ public final class Links {
         }
     }
 
-    void started(LinkedReplica replica) {
+    void replicaStarted(LinkedReplica replica) {
         if (isClosed) {
             return;
         }
         LinkedReplica earlier = replicas.get(replica.clusterId());
         if (earlier != null) {
-            stopped(earlier);
+            replicaStopped(earlier);
         }
         replicas.put(replica.clusterId(), replica);
-        forEachSession(session -> session.started(replica));
+        forEachSession(session -> session.replicaStarted(replica));
         updateLinksToMembers();
     }
 
@@ -234,25 +235,25 @@ public final class Links {
      * Asks the other members to start their replicas of this keyspace, because a client waits for
      * it.
      */
-    void awaited(LinkedReplica replica) {
-        forEachSession(session -> session.requestIfAwaited(replica));
+    void requestRemoteStarts(LinkedReplica replica) {
+        forEachSession(session -> session.requestStartIfAwaited(replica));
     }
 
     /** Handles another member's request to start a keyspace's replica here. */
-    void requested(long clusterId) {
+    void handleStartRequest(long clusterId) {
         if (!replicas.containsKey(clusterId)) {
-            onRequest.accept(clusterId);
+            onStartRequest.accept(clusterId);
         }
     }
 
-    void stopped(LinkedReplica replica) {
+    void replicaStopped(LinkedReplica replica) {
         if (!replicas.remove(replica.clusterId(), replica)) {
             return;
         }
         if (replicas.isEmpty()) {
             closeLinks();
         } else {
-            forEachSession(session -> session.stopped(replica));
+            forEachSession(session -> session.replicaStopped(replica));
         }
     }
 
@@ -279,8 +280,8 @@ public final class Links {
     }
 
     /** Returns a number that identifies one start of a replica. Any thread may call this. */
-    int newRun() {
-        return runs.incrementAndGet();
+    int newRunNumber() {
+        return runCounter.incrementAndGet();
     }
 
     long newSessionId() {
@@ -304,12 +305,12 @@ public final class Links {
     }
 
     /** The limit for appends that wait to be sent. */
-    LinkBufferLimit queued() {
-        return queued;
+    LinkBufferLimit sendBufferLimit() {
+        return sendBufferLimit;
     }
 
     /** The limit for received data that raft has not taken yet. */
-    LinkBufferLimit untaken() {
-        return untaken;
+    LinkBufferLimit receiveBufferLimit() {
+        return receiveBufferLimit;
     }
 }

@@ -10,34 +10,35 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps a {@link LinkSession} with another member open, and knows which replicas run there. A
- * session is two connections, called <em>lanes</em>. Both members dial, because only a refused
- * connection shows that the other process has ended. If both succeed, the session that the member
- * with the lower ID has dialed stays. Only for the thread of {@link Links}.
+ * session is two connections, called <em>lanes</em>: the bulk lane opens first, and the small lane
+ * second. Both members dial, because only a refused connection shows that the other process has
+ * ended. If both succeed, they keep the session dialed by the member with the lower ID. Only for
+ * the thread of {@link Links}.
  */
 final class MemberLink {
-    /** One start of a replica at the other member. */
-    record Remote(long replicaId, int run) {}
+    /** A replica at the other member. {@code run} changes each time that the replica starts. */
+    record RemoteReplica(long replicaId, int run) {}
 
     private final Links links;
     private final long memberId;
     private final Log log;
 
     /** The remote replicas that the current session has announced, by cluster ID. */
-    private final Map<Long, Remote> confirmed = new HashMap<>();
+    private final Map<Long, RemoteReplica> confirmed = new HashMap<>();
 
     /** The remote replicas that only earlier sessions have announced. They may still run. */
-    private final Map<Long, Remote> unconfirmed = new HashMap<>();
+    private final Map<Long, RemoteReplica> unconfirmed = new HashMap<>();
 
     private List<String> urls = List.of();
     private int urlIndex;
     private @Nullable LinkSession current;
-    private boolean isCurrentDialed;
+    private boolean isCurrentOutgoing;
 
     /** The session that this member has dialed, while it is being opened. */
-    private @Nullable LinkSession dialed;
+    private @Nullable LinkSession openingOutgoing;
 
     /** The session that the other member has dialed, while it is being opened. */
-    private @Nullable LinkSession accepted;
+    private @Nullable LinkSession openingIncoming;
 
     /** Ticks since the last session, or since this link was made. */
     private long downTicks;
@@ -61,7 +62,10 @@ final class MemberLink {
 
     /** Whether there is nothing to dial, to serve or to report. */
     boolean isUnused() {
-        return urls.isEmpty() && current == null && accepted == null && unconfirmed.isEmpty();
+        return urls.isEmpty()
+                && current == null
+                && openingIncoming == null
+                && unconfirmed.isEmpty();
     }
 
     void setUrls(List<String> newUrls) {
@@ -73,9 +77,13 @@ final class MemberLink {
     }
 
     private void dial() {
-        if (current == null && dialed == null && accepted == null && !urls.isEmpty() && !isClosed) {
+        if (current == null
+                && openingOutgoing == null
+                && openingIncoming == null
+                && !urls.isEmpty()
+                && !isClosed) {
             LinkSession session = new LinkSession(links, this, links.newSessionId());
-            dialed = session;
+            openingOutgoing = session;
             dial(session.connection(LinkLane.BULK));
         }
     }
@@ -94,31 +102,37 @@ final class MemberLink {
      */
     @Nullable LinkConnection accept(long sessionId, LinkLane lane) {
         if (lane == LinkLane.BULK) {
-            LinkSession earlier = accepted;
-            accepted = new LinkSession(links, this, sessionId);
+            LinkSession earlier = openingIncoming;
+            openingIncoming = new LinkSession(links, this, sessionId);
             if (earlier != null) {
                 earlier.close("the member has dialed again");
             }
         }
-        return accepted != null && accepted.id() == sessionId ? accepted.connection(lane) : null;
+        return openingIncoming != null && openingIncoming.id() == sessionId
+                ? openingIncoming.connection(lane)
+                : null;
     }
 
     /**
      * Dials the second lane, now that the first is open. Because of that order, a session is
      * complete at both ends before its first frame.
      */
-    void halfOpened(LinkSession session) {
-        if (session.equals(dialed)) {
+    void firstLaneOpened(LinkSession session) {
+        if (session.equals(openingOutgoing)) {
             dial(session.connection(LinkLane.SMALL));
         }
     }
 
     /** Makes a session the current one, now that both of its lanes are open. */
     void opened(LinkSession session) {
-        boolean isDialed = session.equals(dialed);
-        boolean isOursPreferred = Long.compareUnsigned(links.localId(), memberId) < 0;
+        boolean isOutgoing = session.equals(openingOutgoing);
+        boolean isOutgoingPreferred = Long.compareUnsigned(links.localId(), memberId) < 0;
         LinkSession earlier = current;
-        if (earlier != null && isDialed != isCurrentDialed && isDialed != isOursPreferred) {
+        // If each member has dialed one of the two sessions, keep the one that the member with the
+        // lower ID has dialed.
+        if (earlier != null
+                && isOutgoing != isCurrentOutgoing
+                && isOutgoing != isOutgoingPreferred) {
             session.close("both members have dialed");
             return;
         }
@@ -129,13 +143,13 @@ final class MemberLink {
         } else {
             log.info("established the link for keyspaces");
         }
-        if (isDialed) {
-            dialed = null;
+        if (isOutgoing) {
+            openingOutgoing = null;
         } else {
-            accepted = null;
+            openingIncoming = null;
         }
         current = session;
-        isCurrentDialed = isDialed;
+        isCurrentOutgoing = isOutgoing;
         downTicks = 0;
         session.begin();
     }
@@ -147,17 +161,17 @@ final class MemberLink {
             if (!isClosed) {
                 log.warn("lost the link for keyspaces", "error", reason);
             }
-            // After a shorter session, the next tick dials, so that failures do not cause a busy
-            // loop.
+            // If the session has not even lasted a tick, leave the dialing to the next tick, so
+            // that failures do not cause a busy loop.
             if (session.hasLastedATick()) {
                 dial();
             }
-        } else if (session.equals(dialed)) {
-            dialed = null;
+        } else if (session.equals(openingOutgoing)) {
+            openingOutgoing = null;
             urlIndex = urls.isEmpty() ? 0 : (urlIndex + 1) % urls.size();
             log.debug("failed to open the link for keyspaces", "error", reason);
-        } else if (session.equals(accepted)) {
-            accepted = null;
+        } else if (session.equals(openingIncoming)) {
+            openingIncoming = null;
         }
     }
 
@@ -167,7 +181,7 @@ final class MemberLink {
     }
 
     void tick() {
-        for (LinkSession session : Arrays.asList(current, dialed, accepted)) {
+        for (LinkSession session : Arrays.asList(current, openingOutgoing, openingIncoming)) {
             if (session != null && !session.isClosed()) {
                 session.tick();
             }
@@ -177,62 +191,62 @@ final class MemberLink {
         }
         downTicks++;
         Links.Ticks limits = links.ticks();
-        if (downTicks >= limits.election()) {
-            endUnconfirmed();
+        if (downTicks >= limits.electionTimeout()) {
+            reportUnconfirmedAsEnded();
         }
         // After an election timeout, one attempt per second is enough, because a member that starts
         // or gets its first replica dials this one.
-        if (downTicks <= limits.election() || downTicks % limits.second() == 0) {
+        if (downTicks <= limits.electionTimeout() || downTicks % limits.perSecond() == 0) {
             dial();
         }
     }
 
-    @Nullable Remote confirmedRemote(long clusterId) {
+    @Nullable RemoteReplica confirmedRemote(long clusterId) {
         return confirmed.get(clusterId);
     }
 
     /**
-     * Notes that a replica runs at the other member. If another start of it was known, that one is
+     * Notes that a replica runs at the other member. If an earlier run of it was known, that run is
      * reported as ended.
      */
-    void present(long clusterId, Remote remote) {
+    void markPresent(long clusterId, RemoteReplica remote) {
         unconfirmed.remove(clusterId, remote);
-        absent(clusterId);
+        markAbsent(clusterId);
         confirmed.put(clusterId, remote);
     }
 
-    void absent(long clusterId) {
+    void markAbsent(long clusterId) {
         reportEnded(clusterId, unconfirmed.remove(clusterId));
         reportEnded(clusterId, confirmed.remove(clusterId));
     }
 
     /** Notes that an attempt to dial has shown that no replica runs at the member's address. */
-    void foundEmpty() {
+    void dialFoundNoReplicas() {
         if (current == null) {
-            endUnconfirmed();
+            reportUnconfirmedAsEnded();
         }
     }
 
     /** Tells the local replicas that the {@link #unconfirmed} remote replicas have ended. */
-    void endUnconfirmed() {
+    void reportUnconfirmedAsEnded() {
         unconfirmed.forEach(this::reportEnded);
         unconfirmed.clear();
     }
 
-    private void reportEnded(long clusterId, @Nullable Remote remote) {
+    private void reportEnded(long clusterId, @Nullable RemoteReplica remote) {
         LinkedReplica replica = links.replica(clusterId);
         if (remote != null && replica != null) {
-            replica.ended(remote.replicaId());
+            replica.remoteReplicaStopped(remote.replicaId());
         }
     }
 
     void close(String reason) {
         isClosed = true;
-        for (LinkSession session : Arrays.asList(current, dialed, accepted)) {
+        for (LinkSession session : Arrays.asList(current, openingOutgoing, openingIncoming)) {
             if (session != null) {
                 session.close(reason);
             }
         }
-        endUnconfirmed();
+        reportUnconfirmedAsEnded();
     }
 }

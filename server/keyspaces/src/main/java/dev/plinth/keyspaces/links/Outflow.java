@@ -9,10 +9,10 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Queues and writes the messages from one replica to its counterpart on one link. Appends and
- * proposals are called <em>data</em>, and have flow control: at most a window of data is on its way
- * until the receiver reports that its raft loop has taken it. So a receiver never has to stop
- * reading, which would hold up other keyspaces.
+ * Queues and writes the messages from one replica to the same keyspace's replica on another member.
+ * Appends and proposals are called <em>data</em>, and have flow control: once {@link #WINDOW_BYTES}
+ * are in flight, further data waits until the receiver reports that its raft loop has taken some.
+ * So a receiver never has to stop reading, which would hold up other keyspaces.
  *
  * <p>A link has two connections, called <em>lanes</em>: one for small messages and one for bulk
  * data. The keyspaces take turns at each.
@@ -22,7 +22,10 @@ import org.jspecify.annotations.Nullable;
 final class Outflow {
     static final long WINDOW_BYTES = 2 * PeerTransport.IN_FLIGHT_BYTES_MAX;
 
-    /** The largest data on the small lane, and about how much a keyspace writes there in a turn. */
+    /**
+     * The size limit of an append or proposal on the small lane. It is also about how much a
+     * keyspace writes there in one turn.
+     */
     static final int SMALL_BYTES = 32 << 10;
 
     /** A keyspace with more data than this on its way uses the bulk lane, even for small data. */
@@ -35,12 +38,14 @@ final class Outflow {
     private static final int BULK_TURN_BYTES = 128 << 10;
 
     private final long clusterId;
+    // A run identifies one start of a replica. Each frame names the runs of its sender and
+    // receiver.
     private final int localRun;
     private final int remoteRun;
-    private final LinkBufferLimit.Share share;
+    private final LinkBufferLimit.Share bufferShare;
 
     // Guarded by this.
-    private final MessageQueue urgent;
+    private final MessageQueue controlMessages;
     private final MessageQueue data;
     private boolean isClosed;
 
@@ -51,14 +56,19 @@ final class Outflow {
     private long sequence;
     private long sentBytes;
     private long takenBytes;
-    private long earnedBytes;
+    private long bulkCreditBytes;
 
-    Outflow(long clusterId, int localRun, int remoteRun, LinkBufferLimit.Share share, Clock clock) {
+    Outflow(
+            long clusterId,
+            int localRun,
+            int remoteRun,
+            LinkBufferLimit.Share bufferShare,
+            Clock clock) {
         this.clusterId = clusterId;
         this.localRun = localRun;
         this.remoteRun = remoteRun;
-        this.share = share;
-        this.urgent = new MessageQueue(clock);
+        this.bufferShare = bufferShare;
+        this.controlMessages = new MessageQueue(clock);
         this.data = new MessageQueue(clock);
     }
 
@@ -71,27 +81,27 @@ final class Outflow {
             return data.offer(message);
         }
         if (message.type() != MessageType.APP) {
-            return urgent.offer(message);
+            return controlMessages.offer(message);
         }
         long before = data.bytes();
-        boolean isTaken = !share.isFull() && data.offer(message);
-        share.add(data.bytes() - before);
-        return isTaken;
+        boolean isQueued = !bufferShare.isFull() && data.offer(message);
+        bufferShare.add(data.bytes() - before);
+        return isQueued;
     }
 
-    private synchronized @Nullable Message pollUrgent() {
-        return urgent.poll();
+    private synchronized @Nullable Message pollControlMessage() {
+        return controlMessages.poll();
     }
 
     private synchronized @Nullable Message pollData() {
         long before = data.bytes();
         Message next = data.poll();
-        share.add(data.bytes() - before);
+        bufferShare.add(data.bytes() - before);
         return next;
     }
 
     /** Notes the total bytes of data that the receiver has taken, which opens the window. */
-    void taken(long bytes) {
+    void setTakenBytes(long bytes) {
         takenBytes = bytes;
     }
 
@@ -99,7 +109,7 @@ final class Outflow {
      * Takes the next data from the queue if the window has room, and returns the lane for it.
      * Returns null if there is no data, or if it must wait.
      */
-    @Nullable LinkLane nextLane() {
+    @Nullable LinkLane prepareNextData() {
         long inFlightBytes = sentBytes - takenBytes;
         if (head == null && inFlightBytes < WINDOW_BYTES) {
             Message next = pollData();
@@ -118,7 +128,7 @@ final class Outflow {
     boolean writeSmall(FrameWriter out) {
         long left = SMALL_BYTES;
         while (left > 0) {
-            Message message = pollUrgent();
+            Message message = pollControlMessage();
             if (message != null) {
                 int size = FrameWriter.size(message);
                 out.write(
@@ -130,7 +140,7 @@ final class Outflow {
                         message,
                         size);
                 left -= size;
-            } else if (nextLane() == LinkLane.SMALL) {
+            } else if (prepareNextData() == LinkLane.SMALL) {
                 left -= writeHead(out);
             } else {
                 return false;
@@ -144,14 +154,14 @@ final class Outflow {
      * allowed its size.
      */
     void writeBulk(FrameWriter out) {
-        earnedBytes += BULK_TURN_BYTES;
-        while (nextLane() == LinkLane.BULK) {
-            if (headBytes > earnedBytes) {
+        bulkCreditBytes += BULK_TURN_BYTES;
+        while (prepareNextData() == LinkLane.BULK) {
+            if (headBytes > bulkCreditBytes) {
                 return;
             }
-            earnedBytes -= writeHead(out);
+            bulkCreditBytes -= writeHead(out);
         }
-        earnedBytes = 0;
+        bulkCreditBytes = 0;
     }
 
     private int writeHead(FrameWriter out) {
@@ -172,6 +182,6 @@ final class Outflow {
     synchronized void close() {
         isClosed = true;
         head = null;
-        share.close();
+        bufferShare.close();
     }
 }

@@ -8,10 +8,12 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes the catalog for an operator. Any thread may call these methods, and none of them blocks.
- * A refused change fails with a {@code RefusedException} that says why, and has no effect. If a
- * change moves a port or a name and a member does not confirm that in time, the call also fails,
- * but the change stays in effect.
+ * Changes the catalog of keyspaces for an operator. Any thread may call these methods, and none of
+ * them blocks.
+ *
+ * <p>A refused change fails with a {@code RefusedException} that says why, and has no effect. If a
+ * change moves a port or a server name to another store, all members must confirm it. If one does
+ * not do so in time, the call also fails, but the change stays in effect.
  */
 public interface KeyspaceControl {
     /**
@@ -25,14 +27,14 @@ public interface KeyspaceControl {
 
     /**
      * Replaces a keyspace with a new raft group that starts from the snapshot. The old group serves
-     * until the new one is active. It then counts as deleted, and keeps its files for {@code
-     * keepMillis}.
+     * until the new one is active. The old group then counts as deleted, and keeps its files for
+     * {@code keepMillis}.
      */
     CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis);
 
     /**
-     * Changes the address and quota of a keyspace, or the names of the main store. The change is
-     * refused if the address is no longer {@code before}.
+     * Changes the address and quota of a keyspace, or the server names under which clients reach
+     * the main store. The change is refused if the address is no longer {@code before}.
      */
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
 
@@ -40,7 +42,7 @@ public interface KeyspaceControl {
      * Changes the access policy. All members must be up for that, unless the cluster already
      * refuses members of older releases.
      */
-    CompletionStage<Void> decide(AccessPolicy.Decision decision);
+    CompletionStage<Void> changeAccessPolicy(AccessPolicy.Decision decision);
 
     /** Deletes a keyspace. The members keep its files for {@code keepMillis}. */
     CompletionStage<Void> delete(long clusterId, long keepMillis);

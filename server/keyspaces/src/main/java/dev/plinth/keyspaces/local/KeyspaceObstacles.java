@@ -13,29 +13,32 @@ import org.jspecify.annotations.Nullable;
  * Finds the reasons why the clients of an active keyspace are refused on this member. The status,
  * the doctor, the probes and the metrics all ask here. Any thread may use it.
  *
- * @param portTrouble returns why a port is not open, or null if it is open
- * @param isFull tests whether the keyspace with this cluster ID has used up its connections
+ * @param whyPortIsNotOpen returns why a port is not open, or null if it is open
+ * @param isAtConnectionLimit tests whether the keyspace with this cluster ID has used up its
+ *     connections
  */
 public record KeyspaceObstacles(
-        LocalKeyspaces local, IntFunction<@Nullable String> portTrouble, LongPredicate isFull) {
+        LocalKeyspaces local,
+        IntFunction<@Nullable String> whyPortIsNotOpen,
+        LongPredicate isAtConnectionLimit) {
     public static final String PORT_CLOSED = "port-closed";
 
     /**
      * One obstacle.
      *
-     * @param reason its name in the metrics
-     * @param text its description for an operator; empty if status reports show this obstacle in a
-     *     field of its own, as they do a missing leader and the alarms
+     * @param metricLabel its name in the metrics
+     * @param text its description for an operator. It is empty for an obstacle that has a field of
+     *     its own in status reports, such as a missing leader or an alarm
      */
-    public record Found(String reason, String text) {}
+    public record FoundObstacle(String metricLabel, String text) {}
 
     /** Returns the obstacles that keep clients from reaching the replica. */
-    public List<Found> atFrontend(long clusterId, Address address) {
-        List<Found> found = new ArrayList<>();
-        String whyClosed = address.port() == 0 ? null : portTrouble.apply(address.port());
+    public List<FoundObstacle> atFrontend(long clusterId, Address address) {
+        List<FoundObstacle> found = new ArrayList<>();
+        String whyClosed = address.port() == 0 ? null : whyPortIsNotOpen.apply(address.port());
         if (whyClosed != null) {
             found.add(
-                    new Found(
+                    new FoundObstacle(
                             PORT_CLOSED,
                             "port "
                                     + address.port()
@@ -43,13 +46,13 @@ public record KeyspaceObstacles(
                                     + whyClosed
                                     + "; it keeps trying"));
         }
-        String fenceText = local.fenceOn(address);
+        String fenceText = local.describeFenceOn(address);
         if (fenceText != null) {
-            found.add(new Found("unconfirmed", fenceText));
+            found.add(new FoundObstacle("unconfirmed", fenceText));
         }
-        if (isFull.test(clusterId)) {
+        if (isAtConnectionLimit.test(clusterId)) {
             found.add(
-                    new Found(
+                    new FoundObstacle(
                             "too-many-connections",
                             "it has used up its share of connections, so new ones are refused. Close some, or give the member more memory and file descriptors"));
         }
@@ -57,8 +60,8 @@ public record KeyspaceObstacles(
     }
 
     /** Returns the obstacles within a replica that runs. */
-    public static List<Found> of(Replica replica) {
-        List<Found> found = new ArrayList<>();
+    public static List<FoundObstacle> inReplica(Replica replica) {
+        List<FoundObstacle> found = new ArrayList<>();
         for (Obstacle each : Obstacle.of(replica.services().state())) {
             String text = each.isShortage() ? each.text() + ". " + each.remedy() : "";
             if (each == Obstacle.DAMAGE) {
@@ -66,17 +69,17 @@ public record KeyspaceObstacles(
                         "a damaged page stops its writes: "
                                 + replica.services().state().member().damage();
             }
-            found.add(new Found(each.label(), text));
+            found.add(new FoundObstacle(each.label(), text));
         }
         if (replica.hasDamagedPage()) {
             found.add(
-                    new Found(
+                    new FoundObstacle(
                             "damaged-page",
                             "a page of its database is damaged, so calls that need it fail"));
         }
-        String stall = replica.watchdog().complaint();
+        String stall = replica.watchdog().stallReason();
         if (stall != null) {
-            found.add(new Found("disk-stall", stall));
+            found.add(new FoundObstacle("disk-stall", stall));
         }
         return found;
     }

@@ -12,9 +12,9 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * This member's copy of the catalog, and the replicas that run here. Any thread may use it. The
- * default methods that return a constant or do nothing are for tests: {@code ControllerState}
- * overrides them.
+ * This member's copy of the catalog (the list of keyspaces), and the keyspaces' replicas that run
+ * here. Any thread may use it. The default methods that return a constant or do nothing are for
+ * tests: {@code ControllerState} overrides them.
  */
 public interface LocalKeyspaces {
     Catalog catalog();
@@ -28,14 +28,14 @@ public interface LocalKeyspaces {
      * Returns a text for an operator if a port or name of this address serves nobody yet, because
      * some members have not confirmed that it has moved here. Returns null otherwise.
      */
-    default @Nullable String fenceOn(Address address) {
+    default @Nullable String describeFenceOn(Address address) {
         return null;
     }
 
     /**
-     * Describes each member that may still run an older release, and so keeps the cluster from
-     * refusing such releases. Empty unless the catalog {@linkplain
-     * dev.plinth.keyspaces.catalog.CatalogStore#awaitsUpgrade awaits an upgrade}.
+     * Describes each member that may still run an older release. The cluster cannot begin to refuse
+     * older releases while there is such a member. Empty unless the catalog {@linkplain
+     * dev.plinth.keyspaces.catalog.CatalogStore#awaitsUpgrade() awaits an upgrade}.
      */
     default List<String> olderMembers() {
         return List.of();
@@ -52,15 +52,15 @@ public interface LocalKeyspaces {
     /** Whether a keyspace's replica runs here, and is ready for clients. */
     default boolean serves(long clusterId) {
         Replica replica = replica(clusterId);
-        return replica != null && replica.end() == null && isReady(replica);
+        return replica != null && replica.stopReason() == null && isReady(replica);
     }
 
     Collection<Replica> replicas();
 
     /**
-     * Whether clients may use a replica. On a member that is a voter, a new replica is a learner
-     * for a moment, and is not ready until its promotion. A learner's refusals would end the
-     * clients' watches instead of sending them to another member.
+     * Whether clients may use a replica. A new replica begins as a learner. If this member is a
+     * voter, the replica is promoted soon, and is not ready until then. As a learner it would
+     * refuse watches, and clients would end them instead of trying another member.
      */
     default boolean isReady(Replica replica) {
         if (!replica.isAnnounced()) {
@@ -74,7 +74,7 @@ public interface LocalKeyspaces {
      * Reports that a client has asked for a keyspace that does not serve here yet, so that its
      * replicas start before those of other keyspaces. This does not block.
      */
-    default void clientWaits(long clusterId) {}
+    default void noteClientDemand(long clusterId) {}
 
     /** Whether a keyspace's replica waits for its turn to start, or is starting. */
     default boolean isStarting(long clusterId) {
@@ -82,9 +82,12 @@ public interface LocalKeyspaces {
     }
 
     /** Why a keyspace's replica does not run here; null if it does, or is only starting. */
-    @Nullable String trouble(long clusterId);
+    @Nullable String whyNotServing(long clusterId);
 
-    /** Adds or removes a member in {@link Catalog#leaving}. Completes when that is applied here. */
+    /**
+     * Adds or removes a member in {@link Catalog#leavingMembers}. Completes when that is applied
+     * here.
+     */
     CompletionStage<Void> setLeaving(long memberId, boolean isLeaving);
 
     /** Adds a listener for changes of the catalog, the members or a replica. It must not block. */

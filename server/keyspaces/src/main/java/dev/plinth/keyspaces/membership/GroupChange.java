@@ -13,6 +13,7 @@ sealed interface GroupChange {
      */
     record Probe() implements GroupChange {}
 
+    /** Adds a replica as a learner. */
     record Add(long id, List<String> urls) implements GroupChange {}
 
     record Promote(long id) implements GroupChange {}
@@ -21,5 +22,6 @@ sealed interface GroupChange {
 
     record Remove(long id) implements GroupChange {}
 
+    /** Transfers the leadership to a replica. */
     record HandOver(long id) implements GroupChange {}
 }

@@ -34,7 +34,7 @@ record GroupPlanner(
 
     /** Whether the group needs no change at all. A change that is not safe yet counts as needed. */
     boolean isSettled() {
-        return wanted().isEmpty() && !mustGo(leaderId);
+        return wantedChanges().isEmpty() && !mustBeRemoved(leaderId);
     }
 
     /**
@@ -44,41 +44,43 @@ record GroupPlanner(
      * @param works whether the leader can rely on a replica
      * @param isCold whether a replica's process is still warming up. Such a replica becomes the
      *     next leader only if all candidates are cold
-     * @param choice any number; it selects the next leader among the candidates
+     * @param successorSeed any number; it selects the next leader among the candidates
      */
-    @Nullable GroupChange next(LongPredicate works, LongPredicate isCold, long choice) {
+    @Nullable GroupChange nextChange(
+            LongPredicate works, LongPredicate isCold, long successorSeed) {
         LongPredicate isReliable = id -> id == leaderId || (works.test(id) && !isReplaced(id));
-        for (GroupChange change : wanted()) {
+        for (GroupChange change : wantedChanges()) {
             if (isSafe(change, isReliable)) {
                 return change;
             }
         }
         List<Long> staying =
-                voters().stream().filter(id -> isReliable.test(id) && !mustGo(id)).toList();
+                voters().stream().filter(id -> isReliable.test(id) && !mustBeRemoved(id)).toList();
         List<Long> warm = staying.stream().filter(id -> !isCold.test(id)).toList();
         List<Long> successors = warm.isEmpty() ? staying : warm;
-        return mustGo(leaderId) && !successors.isEmpty()
-                ? new GroupChange.HandOver(successors.get(Math.floorMod(choice, successors.size())))
+        return mustBeRemoved(leaderId) && !successors.isEmpty()
+                ? new GroupChange.HandOver(
+                        successors.get(Math.floorMod(successorSeed, successors.size())))
                 : null;
     }
 
     /**
-     * Returns all changes that the group needs, in order. Additions come before removals, except on
-     * one member: its new replica only joins after its old one has gone.
+     * Returns all changes that the group needs, in order. Additions come before removals. But if a
+     * member replaces its replica, the new one joins only after the old one has gone.
      */
-    private List<GroupChange> wanted() {
+    private List<GroupChange> wantedChanges() {
         List<GroupChange> wanted = new ArrayList<>();
         for (ClusterMember member : cluster.members().values()) {
-            Long assignment = assignments.get(member.id());
-            if (assignment != null
+            Long assignedReplicaId = assignments.get(member.id());
+            if (assignedReplicaId != null
                     && !leaving.contains(member.id())
-                    && canBeAdded(assignment, member)) {
-                wanted.add(new GroupChange.Add(assignment, member.peerUrls()));
+                    && canBeAdded(assignedReplicaId, member)) {
+                wanted.add(new GroupChange.Add(assignedReplicaId, member.peerUrls()));
             }
         }
         for (ClusterMember replica : group.members().values()) {
             ClusterMember member = memberOf(replica.id());
-            if (member == null || mustGo(replica.id())) {
+            if (member == null || mustBeRemoved(replica.id())) {
                 continue;
             }
             if (replica.isLearner() && !member.isLearner()) {
@@ -90,18 +92,18 @@ record GroupPlanner(
             }
         }
         for (long id : group.members().keySet()) {
-            if (id != leaderId && mustGo(id)) {
+            if (id != leaderId && mustBeRemoved(id)) {
                 wanted.add(new GroupChange.Remove(id));
             }
         }
         return wanted;
     }
 
-    private boolean canBeAdded(long assignment, ClusterMember member) {
-        return !group.removed().contains(assignment)
+    private boolean canBeAdded(long assignedReplicaId, ClusterMember member) {
+        return !group.removedIds().contains(assignedReplicaId)
                 && group.members().keySet().stream()
-                        .noneMatch(id -> ReplicaIds.isOn(id, member.id()))
-                && hasFreeUrls(member, assignment);
+                        .noneMatch(id -> ReplicaIds.isOnMember(id, member.id()))
+                && hasFreeUrls(member, assignedReplicaId);
     }
 
     /**
@@ -127,10 +129,10 @@ record GroupPlanner(
     /**
      * Whether a replica is to be removed: its member is leaving or gone, or has a newer replica.
      */
-    private boolean mustGo(long replicaId) {
+    private boolean mustBeRemoved(long replicaId) {
         ClusterMember member = memberOf(replicaId);
         return member == null
-                ? cluster.removed().stream().anyMatch(id -> ReplicaIds.isOn(replicaId, id))
+                ? cluster.removedIds().stream().anyMatch(id -> ReplicaIds.isOnMember(replicaId, id))
                 : leaving.contains(member.id()) || isReplaced(replicaId);
     }
 
@@ -144,7 +146,7 @@ record GroupPlanner(
 
     private @Nullable ClusterMember memberOf(long replicaId) {
         for (ClusterMember member : cluster.members().values()) {
-            if (ReplicaIds.isOn(replicaId, member.id())) {
+            if (ReplicaIds.isOnMember(replicaId, member.id())) {
                 return member;
             }
         }

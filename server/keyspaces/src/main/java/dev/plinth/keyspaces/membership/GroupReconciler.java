@@ -22,13 +22,14 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out the changes that {@link GroupPlanner} chooses for the groups that this member leads,
- * one at a time in each. Only a group that needs a change has a task, so the others cost nothing.
+ * Changes the membership of the keyspaces' raft groups that this member leads. {@link GroupPlanner}
+ * chooses the changes, and each group gets one at a time. Only a group that needs a change has a
+ * task, so the others cost nothing.
  *
- * <p>An idle group sends no heartbeats, so what raft knows about its followers may be hours old. So
- * each change needs a recent entry of this leader as a <em>proof</em>: either a <em>probe</em>,
- * which is an entry without effect, or the previous change. A change relies only on the replicas
- * that have stored that entry.
+ * <p>An idle group sends no heartbeats, so what raft knows about its followers may be hours old. A
+ * change therefore relies only on replicas that have stored a recent entry of this leader, which
+ * proves that they work. That entry is the <em>proof</em>. It is either the previous change or a
+ * <em>probe</em>, an entry without effect.
  *
  * <p>Only the thread of the {@link MembershipController} calls this class, except for {@link
  * #isChanging}.
@@ -37,8 +38,8 @@ final class GroupReconciler {
     /** How many groups are changed at a time. Each change syncs a log on every member. */
     static final int RUNNING_MAX = 32;
 
-    /** For how long an entry proves that its replicas work. */
-    static final long PROOF_NANOS = SECONDS.toNanos(2);
+    /** For how long a proof counts as recent. */
+    static final long PROOF_VALID_NANOS = SECONDS.toNanos(2);
 
     private static final long PAUSE_NANOS_MIN = MILLISECONDS.toNanos(4);
     private static final long PAUSE_NANOS_MAX = SECONDS.toNanos(2);
@@ -55,13 +56,14 @@ final class GroupReconciler {
     private static final int PAUSE_DIVISOR = 8;
 
     private static final long TIMEOUT_NANOS = SECONDS.toNanos(10);
-    private static final long HAND_OVER_NANOS = SECONDS.toNanos(2);
+    private static final long HAND_OVER_TIMEOUT_NANOS = SECONDS.toNanos(2);
 
     /**
-     * Records that the leader has applied a new entry in {@code term}, at the time {@code nanos}.
-     * That entry comes after {@code index}, which was the end of the log before it was proposed.
+     * Records that the leader has applied a new entry in {@code term}.
+     *
+     * @param previousLastIndex the end of the log before that entry was proposed
      */
-    private record Proof(long term, long index, long nanos) {}
+    private record Proof(long term, long previousLastIndex, long appliedNanos) {}
 
     private static final class Task {
         final long clusterId;
@@ -96,7 +98,7 @@ final class GroupReconciler {
     /** The tasks with a step under way. Their {@code dueAt} is the step's deadline. */
     private final Set<Task> running = new LinkedHashSet<>();
 
-    private final Set<Long> changing = ConcurrentHashMap.newKeySet();
+    private final Set<Long> changingClusterIds = ConcurrentHashMap.newKeySet();
 
     /**
      * @param keyspaces finds a keyspace by its cluster ID
@@ -115,8 +117,9 @@ final class GroupReconciler {
     /**
      * Schedules a task for a group if it needs one. Call this whenever the group may have changed.
      */
-    void consider(long clusterId) {
-        if (tasks.containsKey(clusterId) || planner(clusterId, context.group(clusterId)) != null) {
+    void scheduleIfNeeded(long clusterId) {
+        if (tasks.containsKey(clusterId)
+                || plannerIfChangeNeeded(clusterId, context.group(clusterId)) != null) {
             Task task = tasks.computeIfAbsent(clusterId, Task::new);
             task.waitingSince = mailbox.now();
             if (task.pending == null) {
@@ -130,13 +133,13 @@ final class GroupReconciler {
      * of replicas, but is only durable once it has ended. Any thread may call this.
      */
     boolean isChanging(long clusterId) {
-        return changing.contains(clusterId);
+        return changingClusterIds.contains(clusterId);
     }
 
     /**
      * Times out overdue steps, and begins the tasks that are due. Returns how many it has begun.
      */
-    int turn() {
+    int runTurn() {
         long now = mailbox.now();
         for (Task task : List.copyOf(running)) {
             if (task.pending != null && now >= task.dueAt) {
@@ -169,7 +172,8 @@ final class GroupReconciler {
     }
 
     /** Returns the planner for a group; null unless this member leads it and it needs a change. */
-    private @Nullable GroupPlanner planner(long clusterId, @Nullable RaftGroup group) {
+    private @Nullable GroupPlanner plannerIfChangeNeeded(
+            long clusterId, @Nullable RaftGroup group) {
         Keyspace keyspace = keyspaces.apply(clusterId);
         if (keyspace == null || group == null || !group.isLeader()) {
             return null;
@@ -177,7 +181,7 @@ final class GroupReconciler {
         GroupPlanner planner =
                 new GroupPlanner(
                         keyspace.assignments(),
-                        context.catalog().leaving(),
+                        context.catalog().leavingMembers(),
                         context.members(),
                         group.view(),
                         group.id());
@@ -186,27 +190,35 @@ final class GroupReconciler {
 
     private void begin(Task task) {
         RaftGroup group = context.group(task.clusterId);
-        GroupPlanner planner = planner(task.clusterId, group);
+        GroupPlanner planner = plannerIfChangeNeeded(task.clusterId, group);
         if (group == null || planner == null) {
             tasks.remove(task.clusterId);
-        } else if (planner.next(
-                        /* works= */ context::reaches, /* isCold= */ _ -> false, /* choice= */ 0)
+        } else if (planner.nextChange(
+                        /* works= */ context::isReachable,
+                        /* isCold= */ _ -> false,
+                        /* successorSeed= */ 0)
                 == null) {
             // Even if all connected replicas worked, nothing could be done. So it is not worth
             // waking the group with a probe.
             retryLater(task);
         } else {
             long askedAt = mailbox.now();
-            runStep(task, group.inspect(), TIMEOUT_NANOS, it -> decide(task, group, it, askedAt));
+            runStep(
+                    task,
+                    group.readProgress(),
+                    TIMEOUT_NANOS,
+                    it -> decide(task, group, it, askedAt));
         }
     }
 
     private void decide(Task task, RaftGroup group, RaftGroup.Progress progress, long askedAt) {
-        GroupPlanner planner = planner(task.clusterId, group);
+        GroupPlanner planner = plannerIfChangeNeeded(task.clusterId, group);
         long now = mailbox.now();
         // Try again later if this replica no longer leads, is transferring its leadership, or has
         // reported too late for its answer to be trusted.
-        if (planner == null || progress.stored().isEmpty() || now - askedAt > PROOF_NANOS) {
+        if (planner == null
+                || progress.matchIndexes().isEmpty()
+                || now - askedAt > PROOF_VALID_NANOS) {
             retryLater(task);
             return;
         }
@@ -216,39 +228,42 @@ final class GroupReconciler {
             return;
         }
         LongPredicate hasStoredProof =
-                id -> context.reaches(id) && progress.stored().getOrDefault(id, 0L) > proof.index();
+                id ->
+                        context.isReachable(id)
+                                && progress.matchIndexes().getOrDefault(id, 0L)
+                                        > proof.previousLastIndex();
         GroupChange change =
-                planner.next(
+                planner.nextChange(
                         hasStoredProof,
                         id -> context.isCold(context.memberOf(id)),
-                        /* choice= */ task.clusterId + task.failures);
+                        /* successorSeed= */ task.clusterId + task.failures);
         // Wait until the proof's entry is applied, because raft ignores a change until it has been
         // told that the previous one is applied.
-        if (change == null || progress.appliedIndex() <= proof.index()) {
+        if (change == null || progress.appliedIndex() <= proof.previousLastIndex()) {
             retryLater(task);
         } else {
-            boolean isRecent = now - proof.nanos() <= PROOF_NANOS;
+            boolean isRecent = now - proof.appliedNanos() <= PROOF_VALID_NANOS;
             applyChange(task, group, isRecent ? change : new GroupChange.Probe(), progress);
         }
     }
 
     private void applyChange(
             Task task, RaftGroup group, GroupChange change, RaftGroup.Progress before) {
-        long index = before.stored().values().stream().mapToLong(it -> it).max().orElse(0);
+        long index = before.matchIndexes().values().stream().mapToLong(it -> it).max().orElse(0);
         boolean isHandOver = change instanceof GroupChange.HandOver;
         boolean isProbe = change instanceof GroupChange.Probe;
         if (!isProbe) {
-            changing.add(task.clusterId);
+            changingClusterIds.add(task.clusterId);
         }
         task.proof = null;
-        CompletableFuture<?> done = group.take(change);
+        CompletableFuture<?> done = group.apply(change);
         CompletableFuture<Long> doneAt = done.thenApply(_ -> mailbox.now());
         // A timeout completes doneAt, and must then cancel the change too.
         var _ = doneAt.whenComplete((_, _) -> done.cancel(false));
         runStep(
                 task,
                 doneAt,
-                isHandOver ? HAND_OVER_NANOS : TIMEOUT_NANOS,
+                isHandOver ? HAND_OVER_TIMEOUT_NANOS : TIMEOUT_NANOS,
                 nanos -> {
                     task.proof = isHandOver ? null : new Proof(before.term(), index, nanos);
                     task.failures = isProbe ? task.failures : 0;
@@ -262,7 +277,7 @@ final class GroupReconciler {
         task.pending = step;
         task.dueAt = mailbox.now() + nanosMax;
         running.add(task);
-        mailbox.then(
+        mailbox.onCompletion(
                 step,
                 result -> {
                     stepEnded(task);
@@ -270,17 +285,17 @@ final class GroupReconciler {
                 },
                 reason -> {
                     stepEnded(task);
-                    failed(task, String.valueOf(reason.getMessage()));
+                    handleFailure(task, String.valueOf(reason.getMessage()));
                 });
     }
 
     private void stepEnded(Task task) {
         task.pending = null;
         running.remove(task);
-        changing.remove(task.clusterId);
+        changingClusterIds.remove(task.clusterId);
     }
 
-    private void failed(Task task, String reason) {
+    private void handleFailure(Task task, String reason) {
         Keyspace keyspace = keyspaces.apply(task.clusterId);
         if (keyspace != null && task.failures == QUIET_FAILURES) {
             log.warn(

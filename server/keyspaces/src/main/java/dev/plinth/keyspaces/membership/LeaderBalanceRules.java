@@ -16,37 +16,40 @@ import java.util.function.BiPredicate;
  * <em>share</em> is the number of groups that it should lead. All members work out the same shares,
  * so they can act at the same time, and no group moves twice.
  *
- * @param sharers the members that should lead. If this member is not among them, it gives all its
- *     leaderships away
+ * @param eligibleMembers the members that should lead. If this member is not among them, it gives
+ *     all its leaderships away
  * @param mayMove takes a group's cluster ID and a member's ID, and tests whether the leadership may
  *     go to that member
  */
 record LeaderBalanceRules(
-        long selfId, Set<Long> sharers, List<Load> groups, BiPredicate<Long, Long> mayMove) {
+        long selfId,
+        Set<Long> eligibleMembers,
+        List<Load> groups,
+        BiPredicate<Long, Long> mayMove) {
     static final int LEVEL_MAX = 2;
 
     /** The entries per second at which the levels above 0 begin. */
-    private static final long[] RATES = {10, 500};
+    private static final long[] LEVEL_THRESHOLDS = {10, 500};
 
     /**
      * The leader and the level of one group.
      *
-     * @param memberId the member on which its leader runs
+     * @param leaderMemberId the member on which its leader runs
      * @param level how busy it is
      */
-    record Load(long clusterId, long memberId, int level) {}
+    record Load(long clusterId, long leaderMemberId, int level) {}
 
-    record Move(long clusterId, long memberId) {}
+    record Move(long clusterId, long targetMemberId) {}
 
     /**
-     * Returns the level for a rate of writes, for a group whose level was {@code before}. So that
-     * the level does not flap, a group keeps it until the rate falls below half of the level's
-     * threshold.
+     * Returns a group's level for its rate of writes. To avoid flapping, the group keeps its
+     * previous level until the rate falls below half of that level's threshold.
      */
-    static int level(double entriesPerSecond, int before) {
+    static int level(double entriesPerSecond, int previousLevel) {
         int level = 0;
         while (level < LEVEL_MAX
-                && entriesPerSecond * (level < before ? 2 : 1) >= (double) RATES[level]) {
+                && entriesPerSecond * (level < previousLevel ? 2 : 1)
+                        >= (double) LEVEL_THRESHOLDS[level]) {
             level++;
         }
         return level;
@@ -54,23 +57,23 @@ record LeaderBalanceRules(
 
     List<Move> moves() {
         List<Move> moves = new ArrayList<>();
-        if (sharers.isEmpty()) {
+        if (eligibleMembers.isEmpty()) {
             return moves;
         }
         Map<Long, Integer> ledCounts = new HashMap<>();
-        sharers.forEach(id -> ledCounts.put(id, 0));
+        eligibleMembers.forEach(id -> ledCounts.put(id, 0));
         ledCounts.put(selfId, 0);
         for (int level = LEVEL_MAX; level >= 0; level--) {
             List<Long> own = new ArrayList<>();
             for (Load group : groups) {
                 if (group.level() == level) {
-                    ledCounts.computeIfPresent(group.memberId(), (_, count) -> count + 1);
-                    if (group.memberId() == selfId) {
+                    ledCounts.computeIfPresent(group.leaderMemberId(), (_, count) -> count + 1);
+                    if (group.leaderMemberId() == selfId) {
                         own.add(group.clusterId());
                     }
                 }
             }
-            give(own, ledCounts, moves);
+            addHandOvers(own, ledCounts, moves);
         }
         return moves;
     }
@@ -79,15 +82,15 @@ record LeaderBalanceRules(
      * Adds to {@code moves} the hand-overs for {@code own}, this member's groups of one level.
      * Updates {@code ledCounts}, which says how many groups each member leads.
      */
-    private void give(List<Long> own, Map<Long, Integer> ledCounts, List<Move> moves) {
-        Map<Long, Integer> room = room(ledCounts);
-        boolean isSharer = sharers.contains(selfId);
-        int surplus = isSharer ? -room.getOrDefault(selfId, 0) : own.size();
+    private void addHandOvers(List<Long> own, Map<Long, Integer> ledCounts, List<Move> moves) {
+        Map<Long, Integer> room = roomByMember(ledCounts);
+        boolean isSelfEligible = eligibleMembers.contains(selfId);
+        int surplus = isSelfEligible ? -room.getOrDefault(selfId, 0) : own.size();
         for (int i = 0; i < own.size() && surplus > 0; i++) {
             long clusterId = own.get(i);
             var target =
                     room.entrySet().stream()
-                            .filter(member -> member.getValue() > 0 || !isSharer)
+                            .filter(member -> member.getValue() > 0 || !isSelfEligible)
                             .filter(member -> mayMove.test(clusterId, member.getKey()))
                             .max(Map.Entry.comparingByValue())
                             .map(Map.Entry::getKey);
@@ -103,14 +106,14 @@ record LeaderBalanceRules(
 
     /**
      * Returns how far each member is below its share; negative if it is above. All members sort the
-     * sharers in the same order, and this method assumes that those before this member have already
-     * given their surplus away.
+     * eligible members in the same order, and this method assumes that those before this member
+     * have already given their surplus away.
      */
-    private Map<Long, Integer> room(Map<Long, Integer> ledCounts) {
+    private Map<Long, Integer> roomByMember(Map<Long, Integer> ledCounts) {
         int total = ledCounts.values().stream().mapToInt(it -> it).sum();
         // If the groups do not divide evenly, the members that lead the most keep one more.
         List<Long> order =
-                sharers.stream()
+                eligibleMembers.stream()
                         .sorted(
                                 Comparator.<Long>comparingInt(id -> -ledCounts.getOrDefault(id, 0))
                                         .thenComparingLong(id -> id))

@@ -19,10 +19,9 @@ import org.jspecify.annotations.Nullable;
  * share. Each member has a replica of every keyspace, so it knows all leaders and how busy they
  * are. It asks the other members for their reports only when it wants to hand something over.
  *
- * <p>If this member took over a group from a leader whose process is still running, then an
- * operator or this class has moved the leadership on purpose, or the network is bad. In each case
- * the leadership stays here for {@link #HOLD_NANOS}. Only the thread of the {@link
- * MembershipController} calls this class.
+ * <p>A leadership that has come here from a member that is still running stays here for {@link
+ * #HOLD_NANOS}. Either an operator or this class has moved it on purpose, or the network is bad.
+ * Only the thread of the {@link MembershipController} calls this class.
  */
 final class LeaderBalancer {
     static final long HOLD_NANOS = MINUTES.toNanos(30);
@@ -31,7 +30,7 @@ final class LeaderBalancer {
      * How long a member must have run before it gets leaderships. A member that has just started is
      * slow, and may be about to fail again.
      */
-    static final long SETTLING_NANOS = SECONDS.toNanos(30);
+    static final long UPTIME_NANOS_MIN = SECONDS.toNanos(30);
 
     /**
      * How long balancing waits for an absent voter, so that its restart moves no leaderships among
@@ -51,20 +50,20 @@ final class LeaderBalancer {
     private static final int MOVES_MAX = 32;
 
     /** What this class has observed of one group: its leaders, and its rate of writes. */
-    private static final class Seen {
+    private static final class ObservedGroup {
         long leaderId;
         long formerLeaderId;
-        long ledSince;
+        long leaderSince;
         long index;
         long sampledAt = -1; // when index was read; -1 before the first time
-        int level;
+        int loadLevel;
     }
 
     private final MembershipContext context;
     private final MembershipSurveyor surveyor;
     private final Mailbox mailbox;
     private final Log log;
-    private final Map<Long, Seen> seen = new TreeMap<>();
+    private final Map<Long, ObservedGroup> observedGroups = new TreeMap<>();
     private final List<CompletableFuture<?>> transfers = new ArrayList<>();
     private long nextRoundAt = ROUND_NANOS;
     private long backOffUntil;
@@ -79,26 +78,26 @@ final class LeaderBalancer {
     }
 
     /** Notes a group's current leader. Call this whenever it may have changed. */
-    void consider(long clusterId) {
+    void noteLeader(long clusterId) {
         RaftGroup group = context.group(clusterId);
         if (group == null) {
-            seen.remove(clusterId);
+            observedGroups.remove(clusterId);
             return;
         }
-        Seen known = seen.computeIfAbsent(clusterId, _ -> new Seen());
+        ObservedGroup known = observedGroups.computeIfAbsent(clusterId, _ -> new ObservedGroup());
         long leaderId = group.leaderId();
         if (leaderId != 0 && leaderId != known.leaderId) {
             known.formerLeaderId = known.leaderId;
             known.leaderId = leaderId;
-            known.ledSince = mailbox.now();
+            known.leaderSince = mailbox.now();
         }
     }
 
     long dueAt() {
-        return seen.isEmpty() ? Mailbox.NEVER : nextRoundAt;
+        return observedGroups.isEmpty() ? Mailbox.NEVER : nextRoundAt;
     }
 
-    void turn() {
+    void runTurn() {
         long now = mailbox.now();
         if (now < dueAt()) {
             return;
@@ -113,24 +112,30 @@ final class LeaderBalancer {
         }
         transfers.clear();
         List<LeaderBalanceRules.Load> loads = sampleLoads();
-        boolean isRemovingMember = !context.isDamaged() && !context.catalog().leaving().isEmpty();
+        boolean isRemovingMember =
+                !context.isMainStoreDamaged() && !context.catalog().leavingMembers().isEmpty();
         if (now < backOffUntil || surveyor.isStopping() || isRemovingMember) {
             return;
         }
         Set<Long> connected =
-                voters(id ->
-                        id == context.memberId() ? !context.isDamaged() : context.isConnected(id));
-        boolean isEven =
+                votersMatching(id ->
+                        id == context.memberId()
+                                ? !context.isMainStoreDamaged()
+                                : context.isConnected(id));
+        // A first check without the members' reports, which assumes that every move is allowed.
+        boolean isBalanced =
                 new LeaderBalanceRules(context.memberId(), connected, loads, (_, _) -> true)
                         .moves()
                         .isEmpty();
-        if (isEven) {
+        if (isBalanced) {
             voterAbsentSince = Mailbox.NEVER;
         } else if (!lacksVoter(connected) || !beginOrContinueWaitForVoter()) {
+            // There is no absent voter to wait for, so ask the members for their reports. The
+            // callbacks schedule the next round.
             nextRoundAt = Mailbox.NEVER;
-            mailbox.then(
+            mailbox.onCompletion(
                     surveyor.survey(MembershipSurveyor.TIMEOUT_NANOS),
-                    this::move,
+                    this::handOverSurplus,
                     _ -> nextRoundAt = mailbox.now() + ROUND_NANOS);
         }
     }
@@ -138,7 +143,7 @@ final class LeaderBalancer {
     private List<LeaderBalanceRules.Load> sampleLoads() {
         long now = mailbox.now();
         List<LeaderBalanceRules.Load> loads = new ArrayList<>();
-        seen.forEach((clusterId, known) -> {
+        observedGroups.forEach((clusterId, known) -> {
             RaftGroup group = context.group(clusterId);
             if (group == null) {
                 return;
@@ -147,48 +152,49 @@ final class LeaderBalancer {
                 long index = group.appliedIndex();
                 if (known.sampledAt >= 0) {
                     double rate = (index - known.index) * 1e9 / (now - known.sampledAt);
-                    known.level = LeaderBalanceRules.level(rate, known.level);
+                    known.loadLevel = LeaderBalanceRules.level(rate, known.loadLevel);
                 }
                 known.index = index;
                 known.sampledAt = now;
             }
             loads.add(
                     new LeaderBalanceRules.Load(
-                            clusterId, context.memberOf(group.leaderId()), known.level));
+                            clusterId, context.memberOf(group.leaderId()), known.loadLevel));
         });
         return loads;
     }
 
-    private Set<Long> voters(Predicate<Long> counts) {
+    private Set<Long> votersMatching(Predicate<Long> filter) {
         Set<Long> voters = new HashSet<>(context.members().confState().voters());
-        voters.removeIf(counts.negate());
+        voters.removeIf(filter.negate());
         return voters;
     }
 
-    private boolean lacksVoter(Set<Long> sharers) {
-        return sharers.size() < context.members().confState().voters().size();
+    private boolean lacksVoter(Set<Long> eligibleMembers) {
+        return eligibleMembers.size() < context.members().confState().voters().size();
     }
 
     /**
-     * Notes when a voter was first found absent, and returns whether to go on waiting for it before
-     * the others share its part. A damaged member, whose main store no longer applies entries,
-     * waits for nobody, since the groups that it leads cannot follow the catalog.
+     * Notes when a voter was first found absent. Returns whether to go on waiting for that voter,
+     * instead of spreading its share of the leaderships over the others. This member does not wait
+     * if it is damaged: its main store then applies no entries, so the groups that it leads would
+     * miss changes of the catalog.
      */
     private boolean beginOrContinueWaitForVoter() {
         voterAbsentSince = Math.min(voterAbsentSince, mailbox.now());
-        return !context.isDamaged() && mailbox.now() - voterAbsentSince < ABSENCE_NANOS;
+        return !context.isMainStoreDamaged() && mailbox.now() - voterAbsentSince < ABSENCE_NANOS;
     }
 
-    private void move(MembershipSurvey survey) {
+    private void handOverSurplus(MembershipSurvey survey) {
         long now = mailbox.now();
         nextRoundAt = now + ROUND_NANOS;
-        Set<Long> fit = voters(id -> isFit(survey.reports().get(id)));
-        // Give nothing to members whose process is still warming up. But a damaged member cannot
-        // wait, so it does if there are no others.
-        if (!context.isDamaged() || !fit.stream().allMatch(context::isCold)) {
-            fit.removeIf(id -> id != context.memberId() && context.isCold(id));
+        Set<Long> eligible = votersMatching(id -> isEligible(survey.reports().get(id)));
+        // Give no leaderships to members whose process is still warming up. But if this member is
+        // damaged, it cannot wait, and uses such members if there are no others.
+        if (!context.isMainStoreDamaged() || !eligible.stream().allMatch(context::isCold)) {
+            eligible.removeIf(id -> id != context.memberId() && context.isCold(id));
         }
-        if (!lacksVoter(fit)) {
+        if (!lacksVoter(eligible)) {
             voterAbsentSince = Mailbox.NEVER;
         } else if (beginOrContinueWaitForVoter()) {
             return;
@@ -196,15 +202,15 @@ final class LeaderBalancer {
         List<LeaderBalanceRules.Move> moves =
                 new LeaderBalanceRules(
                                 context.memberId(),
-                                fit,
+                                eligible,
                                 sampleLoads(),
-                                (clusterId, to) -> successor(survey, clusterId, to) != 0)
+                                (clusterId, to) -> successorReplicaId(survey, clusterId, to) != 0)
                         .moves();
         for (LeaderBalanceRules.Move move : moves.subList(0, Math.min(moves.size(), MOVES_MAX))) {
             RaftGroup group = context.group(move.clusterId());
-            long successor = successor(survey, move.clusterId(), move.memberId());
+            long successor = successorReplicaId(survey, move.clusterId(), move.targetMemberId());
             if (group != null && group.isLeader()) {
-                transfers.add(group.take(new GroupChange.HandOver(successor)));
+                transfers.add(group.apply(new GroupChange.HandOver(successor)));
             }
         }
         if (transfers.isEmpty()) {
@@ -215,38 +221,40 @@ final class LeaderBalancer {
         }
     }
 
-    private boolean isFit(@Nullable MembershipReport report) {
+    private boolean isEligible(@Nullable MembershipReport report) {
         return report != null
                 && !report.isStopping()
                 && !report.isDamaged()
-                && (report.upNanos() >= SETTLING_NANOS || report.memberId() == context.memberId());
+                && (report.upNanos() >= UPTIME_NANOS_MIN
+                        || report.memberId() == context.memberId());
     }
 
     /**
      * Returns the ID of a group's replica on {@code memberId} if it may take over the leadership
      * now; otherwise 0.
      */
-    private long successor(MembershipSurvey survey, long clusterId, long memberId) {
+    private long successorReplicaId(MembershipSurvey survey, long clusterId, long memberId) {
         MembershipSurvey.Leader leader = survey.leader(clusterId);
         MembershipReport report = survey.reports().get(memberId);
-        MembershipReport.Running replica = report == null ? null : report.replicas().get(clusterId);
+        MembershipReport.ReplicaStatus replica =
+                report == null ? null : report.replicas().get(clusterId);
         return leader != null
                         && replica != null
                         && !leader.view().isChanging()
                         && leader.view().voters().contains(replica.id())
                         && survey.hasCaughtUp(leader, replica.id())
-                        && (context.isDamaged() || !mustStayHere(survey, clusterId))
+                        && (context.isMainStoreDamaged() || !mustStayHere(survey, clusterId))
                 ? replica.id()
                 : 0;
     }
 
     /** Whether a leadership came here recently from a member that still runs, and so must stay. */
     private boolean mustStayHere(MembershipSurvey survey, long clusterId) {
-        Seen known = seen.get(clusterId);
+        ObservedGroup known = observedGroups.get(clusterId);
         if (known == null || known.formerLeaderId == 0) {
             return false;
         }
-        long ledNanos = mailbox.now() - known.ledSince;
+        long ledNanos = mailbox.now() - known.leaderSince;
         MembershipReport former = survey.reportOf(known.formerLeaderId);
         return ledNanos < HOLD_NANOS && former != null && former.upNanos() > ledNanos;
     }

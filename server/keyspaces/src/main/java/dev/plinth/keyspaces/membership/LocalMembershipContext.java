@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Implements {@link MembershipContext} with the parts of a running member. */
 record LocalMembershipContext(
         LocalKeyspaces keyspaces,
-        ConsensusMember main,
+        ConsensusMember mainStore,
         ClusterCalls cluster,
         MembershipController.Peers peers)
         implements MembershipContext {
@@ -38,17 +38,17 @@ record LocalMembershipContext(
     @Override
     public @Nullable RaftGroup group(long clusterId) {
         Replica replica = keyspaces.replica(clusterId);
-        if (replica == null || replica.end() != null) {
+        if (replica == null || replica.stopReason() != null) {
             return null;
         }
         OpenedMember opened = replica.opened();
         return new LocalRaftGroup(
-                opened.consensus().member(), opened.membership(), replica.members());
+                opened.consensus().member(), opened.membership(), replica.clusterCalls());
     }
 
     @Override
-    public boolean hasTrouble(long clusterId) {
-        return keyspaces.trouble(clusterId) != null;
+    public boolean isReplicaDown(long clusterId) {
+        return keyspaces.whyNotServing(clusterId) != null;
     }
 
     @Override
@@ -62,23 +62,23 @@ record LocalMembershipContext(
     }
 
     @Override
-    public CompletionStage<String> ask(ClusterMember member, long timeoutNanos) {
-        return peers.ask(member, timeoutNanos);
+    public CompletionStage<String> fetchReport(ClusterMember member, long timeoutNanos) {
+        return peers.fetchReport(member, timeoutNanos);
     }
 
     @Override
     public boolean leadsMainStore() {
-        return main.leaderId() == main.memberId();
+        return mainStore.leaderId() == mainStore.memberId();
     }
 
     @Override
-    public boolean isDamaged() {
-        return main.damage() != null;
+    public boolean isMainStoreDamaged() {
+        return mainStore.damage() != null;
     }
 
     @Override
     public CompletionStage<Void> catchUp() {
-        return new InternalProposer(main).afterBarrier();
+        return new InternalProposer(mainStore).readBarrier();
     }
 
     @Override

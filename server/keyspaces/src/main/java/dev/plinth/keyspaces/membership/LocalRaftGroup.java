@@ -57,13 +57,14 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
     }
 
     @Override
-    public Set<Long> caughtUp() {
+    public Set<Long> caughtUpIds() {
         Map<Long, ProgressStatus> all = member.progress();
         ProgressStatus own = all.get(id());
         Set<Long> ids = new HashSet<>(Set.of(id()));
         if (own != null) {
             all.forEach((id, progress) -> {
-                // A replica that the leader probes, or sends a snapshot to, must lack nothing.
+                // In raft's states PROBE and SNAPSHOT, a replica counts as caught up only if it
+                // lacks no entry.
                 long lagMax = progress.state() == ReplicationState.REPLICATE ? LAG_MAX : 0;
                 if (progress.match() > 0 && own.match() - progress.match() <= lagMax) {
                     ids.add(id);
@@ -74,12 +75,13 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
     }
 
     @Override
-    public CompletableFuture<Progress> inspect() {
+    public CompletableFuture<Progress> readProgress() {
         CompletableFuture<Progress> result = new CompletableFuture<>();
         member.inspect(status -> {
             Map<Long, Long> stored = new HashMap<>();
-            // Report no progress during a transfer of the leadership, so that no change is made. It
-            // would wait for the end of the transfer, and then go to the next leader.
+            // Report no progress during a transfer of the leadership, so that no change is
+            // proposed. A proposal would wait for the end of the transfer, and then go to the next
+            // leader.
             if (status.leadTransferee() == 0) {
                 status.progress().forEach((id, progress) -> stored.put(id, progress.match()));
             }
@@ -89,14 +91,14 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
     }
 
     @Override
-    public CompletableFuture<?> take(GroupChange change) {
+    public CompletableFuture<?> apply(GroupChange change) {
         CompletionStage<?> done =
                 switch (change) {
                     // The probe is an entry that lists the alarms. That needs no permission, and
                     // works even while an alarm is raised.
                     case GroupChange.Probe() ->
                             new InternalProposer(member)
-                                    .executed(
+                                    .proposeAsync(
                                             InternalRaftRequest.ALARM_FIELD_NUMBER,
                                             AlarmRequest.getDefaultInstance());
                     case GroupChange.Add(long id, List<String> urls) -> calls.addLearner(id, urls);

@@ -30,7 +30,7 @@ final class Mailbox {
         return clock.monotonicNanos() - startNanos;
     }
 
-    void wakeWith(Runnable newWaker) {
+    void setWaker(Runnable newWaker) {
         waker = newWaker;
     }
 
@@ -44,15 +44,17 @@ final class Mailbox {
     }
 
     /**
-     * Runs {@code next} or {@code failed} on the controller's thread, once the stage has completed.
+     * Runs {@code onSuccess} or {@code onFailure} on the controller's thread, once the stage has
+     * completed.
      */
-    <T> void then(CompletionStage<T> stage, Consumer<T> next, Consumer<RefusedException> failed) {
+    <T> void onCompletion(
+            CompletionStage<T> stage, Consumer<T> onSuccess, Consumer<RefusedException> onFailure) {
         var _ =
                 stage.whenComplete((result, failure) ->
                         post(
                                 failure == null
-                                        ? () -> next.accept(result)
-                                        : () -> failed.accept(RefusedException.of(failure))));
+                                        ? () -> onSuccess.accept(result)
+                                        : () -> onFailure.accept(RefusedException.of(failure))));
     }
 
     /** Runs the posted tasks, and returns their number. Only for the controller's thread. */

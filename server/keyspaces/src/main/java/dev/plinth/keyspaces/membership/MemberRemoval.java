@@ -32,8 +32,8 @@ final class MemberRemoval {
     static final long STALL_NANOS = SECONDS.toNanos(60);
 
     /**
-     * Without progress for this long, a caller gets an error. So it learns what is in the way
-     * before etcdctl gives up, which is after five seconds.
+     * Without progress for this long, a caller gets an error that says what is in the way. This is
+     * shorter than etcdctl's timeout of five seconds, so that the user sees the error.
      */
     private static final long CALLER_STALL_NANOS = SECONDS.toNanos(3);
 
@@ -41,11 +41,14 @@ final class MemberRemoval {
      * For how long a failed precondition is checked again. It may be met in a moment, for example
      * after a promotion.
      */
-    private static final long OBJECTION_NANOS = SECONDS.toNanos(2);
+    private static final long PRECONDITION_RETRY_NANOS = SECONDS.toNanos(2);
 
     private static final long PAUSE_NANOS = MILLISECONDS.toNanos(100);
 
-    /** More keyspaces lengthen the pause between surveys, because they make the reports larger. */
+    /**
+     * Each turn makes a survey: it collects a report from each member. More keyspaces make the
+     * reports larger, so they lengthen the pause between turns.
+     */
     private static final long PAUSE_NANOS_PER_KEYSPACE = MILLISECONDS.toNanos(1) / 2;
 
     private record Caller(CompletableFuture<List<ClusterMember>> result, long since) {}
@@ -62,11 +65,11 @@ final class MemberRemoval {
     /**
      * Whether this removal has ever set or seen the mark. It stays true if the mark is withdrawn.
      */
-    private boolean isMarked;
+    private boolean wasEverMarked;
 
     private boolean isOver;
-    private int fewestRemaining = Integer.MAX_VALUE;
-    private long progressAt;
+    private int fewestRemainingKeyspaces = Integer.MAX_VALUE;
+    private long lastProgressAt;
     private long dueAt;
 
     MemberRemoval(
@@ -77,17 +80,17 @@ final class MemberRemoval {
             Mailbox mailbox,
             Log log) {
         this.id = id;
-        this.name = PreconditionRules.name(context.members(), id);
+        this.name = PreconditionRules.memberName(context.members(), id);
         this.removeFromMainStore = removeFromMainStore;
         this.context = context;
         this.surveyor = surveyor;
         this.mailbox = mailbox;
         this.log = log.with("leaving-member-id", MemberIds.text(id));
-        this.progressAt = mailbox.now();
+        this.lastProgressAt = mailbox.now();
     }
 
     /** Adds a caller, whose future gets the remaining members or the error. */
-    void join(CompletableFuture<List<ClusterMember>> result) {
+    void addCaller(CompletableFuture<List<ClusterMember>> result) {
         callers.add(new Caller(result, mailbox.now()));
     }
 
@@ -99,81 +102,89 @@ final class MemberRemoval {
         return dueAt;
     }
 
-    void turn() {
+    void runTurn() {
         if (mailbox.now() >= dueAt) {
             dueAt = Mailbox.NEVER;
-            mailbox.then(
+            mailbox.onCompletion(
                     context.catchUp()
                             .thenCompose(_ -> surveyor.survey(MembershipSurveyor.TIMEOUT_NANOS)),
-                    this::surveyed,
-                    this::failed);
+                    this::handleSurvey,
+                    this::handleFailure);
         }
     }
 
-    private void surveyed(MembershipSurvey survey) {
+    private void handleSurvey(MembershipSurvey survey) {
         Catalog catalog = context.catalog();
         ClusterView cluster = context.members();
         PreconditionRules rules =
                 new PreconditionRules(context.memberId(), catalog, cluster, survey);
-        boolean hasMark = catalog.leaving().contains(id);
-        isMarked |= hasMark;
-        if (isMarked && isRemoved()) {
+        boolean hasMark = catalog.leavingMembers().contains(id);
+        wasEverMarked |= hasMark;
+        if (wasEverMarked && isRemoved()) {
             succeed(cluster.list());
         } else if (!cluster.members().containsKey(id)
                 || cluster.confState().voters().equals(List.of(id))) {
-            // The member is unknown or the last voter. The main store refuses that with etcd's own
-            // error.
+            // The member is unknown or the last voter. Try the removal anyway, so that the main
+            // store refuses it with etcd's own error.
             removeFromCluster();
         } else if (hasMark) {
-            waitForKeyspaces(rules.remaining(id));
-        } else if (isMarked) {
-            refuse(RefusedException.unmapped("the removal of member " + name + " was given up"));
+            waitForKeyspaces(rules.keyspacesStillOn(id));
+        } else if (wasEverMarked) {
+            failCallers(
+                    RefusedException.withUnknownStatus(
+                            "the removal of member " + name + " was given up"));
         } else {
-            begin(rules);
+            markIfAllowed(rules);
         }
     }
 
-    private void begin(PreconditionRules rules) {
+    private void markIfAllowed(PreconditionRules rules) {
         String objection =
                 rules.cluster().members().keySet().stream()
-                        .filter(rules.catalog().leaving()::contains)
+                        .filter(rules.catalog().leavingMembers()::contains)
                         .findFirst()
-                        .map(it ->
+                        .map(leavingId ->
                                 "member "
-                                        + PreconditionRules.name(rules.cluster(), it)
+                                        + PreconditionRules.memberName(rules.cluster(), leavingId)
                                         + " is leaving")
-                        .orElse(rules.againstRemoval(id, /* absent= */ Set.of()));
+                        .orElse(rules.objectionToRemoval(id, /* absent= */ Set.of()));
         if (objection == null) {
-            mailbox.then(
-                    context.setLeaving(id, /* isLeaving= */ true), _ -> marked(), this::refuse);
-        } else if (mailbox.now() - progressAt < OBJECTION_NANOS) {
-            pause();
+            mailbox.onCompletion(
+                    context.setLeaving(id, /* isLeaving= */ true),
+                    _ -> onMarked(),
+                    this::failCallers);
+        } else if (mailbox.now() - lastProgressAt < PRECONDITION_RETRY_NANOS) {
+            scheduleNextTurn();
         } else {
             // Nothing has changed yet, so this is a definite refusal. Later errors have the status
             // Unknown, since the member may still be removed.
-            refuse(
+            failCallers(
                     RefusedException.of(
                             EtcdError.REMOVAL_REFUSED,
                             "cannot remove member " + name + ": " + objection));
         }
     }
 
-    private void marked() {
+    private void onMarked() {
         log.info("removing a member from all keyspaces");
-        isMarked = true;
-        progressAt = mailbox.now();
-        pause();
+        wasEverMarked = true;
+        lastProgressAt = mailbox.now();
+        scheduleNextTurn();
     }
 
     private void waitForKeyspaces(List<Keyspace> remaining) {
-        if (remaining.size() < fewestRemaining) {
-            fewestRemaining = remaining.size();
-            progressAt = mailbox.now();
+        if (remaining.size() < fewestRemainingKeyspaces) {
+            fewestRemainingKeyspaces = remaining.size();
+            lastProgressAt = mailbox.now();
         }
         if (remaining.isEmpty()) {
             removeFromCluster();
         } else {
-            retryOrGiveUp("member " + name + " has not left " + PreconditionRules.names(remaining));
+            retryOrGiveUp(
+                    "member "
+                            + name
+                            + " has not left "
+                            + PreconditionRules.describeKeyspaces(remaining));
         }
     }
 
@@ -184,7 +195,7 @@ final class MemberRemoval {
                         .filter(keyspace -> keyspace.state() == Keyspace.State.DELETED)
                         .filter(keyspace -> keyspace.assignments().containsKey(id))
                         .toList();
-        mailbox.then(
+        mailbox.onCompletion(
                 removeFromMainStore.get(),
                 members -> {
                     if (!deleted.isEmpty()) {
@@ -192,21 +203,21 @@ final class MemberRemoval {
                                 "the removed member has files of deleted keyspaces, which can only"
                                         + " come back while most of their members remain",
                                 "deleted",
-                                PreconditionRules.names(deleted));
+                                PreconditionRules.describeKeyspaces(deleted));
                     }
                     succeed(members);
                 },
-                this::failed);
+                this::handleFailure);
     }
 
-    private void failed(RefusedException reason) {
-        if (!isMarked) {
-            refuse(reason);
+    private void handleFailure(RefusedException reason) {
+        if (!wasEverMarked) {
+            failCallers(reason);
         } else if (isRemoved()) {
             succeed(context.members().list());
         } else if (reason.error() == EtcdError.UNHEALTHY_CLUSTER
                 || reason.error() == EtcdError.NOT_ENOUGH_STARTED_MEMBERS) {
-            withdraw(reason);
+            withdrawMarkAndFail(reason);
         } else {
             // After any other error, the removal may still take effect.
             retryOrGiveUp(
@@ -215,47 +226,48 @@ final class MemberRemoval {
     }
 
     /**
-     * Handles a round that has not finished the removal: it tells the callers that have waited too
+     * Handles a turn that has not finished the removal. It fails the callers that have waited too
      * long, and withdraws the mark after {@link #STALL_NANOS} without progress.
      */
     private void retryOrGiveUp(String why) {
         long now = mailbox.now();
-        if (now - progressAt >= STALL_NANOS) {
-            withdraw(RefusedException.unmapped(why + "; the removal was given up"));
+        if (now - lastProgressAt >= STALL_NANOS) {
+            withdrawMarkAndFail(
+                    RefusedException.withUnknownStatus(why + "; the removal was given up"));
             return;
         }
         for (Caller caller : List.copyOf(callers)) {
-            if (now - Math.max(progressAt, caller.since()) >= CALLER_STALL_NANOS) {
+            if (now - Math.max(lastProgressAt, caller.since()) >= CALLER_STALL_NANOS) {
                 callers.remove(caller);
                 caller.result()
                         .completeExceptionally(
-                                RefusedException.unmapped(
+                                RefusedException.withUnknownStatus(
                                         why
                                                 + "; the removal continues, and is given up after a"
                                                 + " minute without progress; repeat the call to"
                                                 + " wait for it"));
             }
         }
-        pause();
+        scheduleNextTurn();
     }
 
-    private void withdraw(RefusedException reason) {
+    private void withdrawMarkAndFail(RefusedException reason) {
         log.warn("giving up the removal of a member", "error", reason.getMessage());
         // If this fails and the mark stays, the main store's leader continues or withdraws the
         // removal.
-        mailbox.then(
+        mailbox.onCompletion(
                 context.setLeaving(id, /* isLeaving= */ false),
-                _ -> refuse(reason),
-                _ -> refuse(reason));
+                _ -> failCallers(reason),
+                _ -> failCallers(reason));
     }
 
-    private void pause() {
+    private void scheduleNextTurn() {
         int keyspaces = context.catalog().keyspaces().size();
         dueAt = mailbox.now() + PAUSE_NANOS + keyspaces * PAUSE_NANOS_PER_KEYSPACE;
     }
 
     private boolean isRemoved() {
-        return context.members().removed().contains(id);
+        return context.members().removedIds().contains(id);
     }
 
     private void succeed(List<ClusterMember> members) {
@@ -263,7 +275,7 @@ final class MemberRemoval {
         callers.forEach(caller -> caller.result().complete(members));
     }
 
-    private void refuse(RefusedException reason) {
+    private void failCallers(RefusedException reason) {
         isOver = true;
         callers.forEach(caller -> caller.result().completeExceptionally(reason));
     }

@@ -14,20 +14,24 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Keeps track of each {@link MemberRemoval} that this member runs. The main store's leader also
- * takes over the removal of every member that stays marked as leaving in the catalog, since the
- * member that has set the mark may be gone: it continues the removal, or else withdraws the mark.
- * Only the thread of the {@link MembershipController} calls this class, except for {@link #ask}.
+ * Keeps track of each {@link MemberRemoval} that this member runs.
+ *
+ * <p>A removal marks its member as leaving in the catalog. If such a mark stays, the member that
+ * has set it may be gone. The main store's leader then takes over: it continues the removal, or
+ * withdraws the mark.
+ *
+ * <p>Only the thread of the {@link MembershipController} calls this class, except for {@link
+ * #beginOrJoin}.
  */
 final class MemberRemovals {
     /**
      * How old a mark must be before the leader takes over. Most removals are over by then, so only
      * one member runs them.
      */
-    private static final long ADOPTION_NANOS = SECONDS.toNanos(5);
+    private static final long TAKE_OVER_AFTER_NANOS = SECONDS.toNanos(5);
 
     /** How often the leader looks for marks to take over. */
-    private static final long WATCH_NANOS = SECONDS.toNanos(1);
+    private static final long CHECK_INTERVAL_NANOS = SECONDS.toNanos(1);
 
     private final MembershipContext context;
     private final MembershipSurveyor surveyor;
@@ -38,7 +42,7 @@ final class MemberRemovals {
     /** For each member that is marked as leaving, when this member first saw the mark. */
     private final Map<Long, Long> markedSince = new TreeMap<>();
 
-    private long watchAt;
+    private long nextCheckAt;
 
     MemberRemovals(
             MembershipContext context, MembershipSurveyor surveyor, Mailbox mailbox, Log log) {
@@ -49,11 +53,11 @@ final class MemberRemovals {
     }
 
     /**
-     * Begins a removal, or joins the one that is under way. {@code fromCluster} is its last step,
-     * which removes the member from the main store. Any thread may call this.
+     * Begins a removal, or joins the one that is under way. {@code removeFromMainStore} is its last
+     * step. Any thread may call this.
      */
-    CompletionStage<List<ClusterMember>> ask(
-            long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
+    CompletionStage<List<ClusterMember>> beginOrJoin(
+            long id, Supplier<CompletionStage<List<ClusterMember>>> removeFromMainStore) {
         CompletableFuture<List<ClusterMember>> result = new CompletableFuture<>();
         mailbox.post(() -> {
             running.values().removeIf(MemberRemoval::isOver);
@@ -61,52 +65,58 @@ final class MemberRemovals {
                             id,
                             _ ->
                                     new MemberRemoval(
-                                            id, fromCluster, context, surveyor, mailbox, log))
-                    .join(result);
+                                            id,
+                                            removeFromMainStore,
+                                            context,
+                                            surveyor,
+                                            mailbox,
+                                            log))
+                    .addCaller(result);
         });
         return result;
     }
 
-    void turn() {
+    void runTurn() {
         long now = mailbox.now();
         running.values().removeIf(MemberRemoval::isOver);
-        running.values().forEach(MemberRemoval::turn);
-        Set<Long> leaving = context.catalog().leaving();
+        running.values().forEach(MemberRemoval::runTurn);
+        Set<Long> leaving = context.catalog().leavingMembers();
         markedSince.keySet().retainAll(leaving);
         leaving.forEach(id -> markedSince.putIfAbsent(id, now));
-        if (!markedSince.isEmpty() && now >= watchAt) {
-            watchAt = now + WATCH_NANOS;
+        if (!markedSince.isEmpty() && now >= nextCheckAt) {
+            nextCheckAt = now + CHECK_INTERVAL_NANOS;
             if (context.leadsMainStore()) {
                 markedSince.keySet().stream()
                         .filter(id -> !running.containsKey(id))
-                        .filter(id -> !isMember(id) || markAgeNanos(id) >= ADOPTION_NANOS)
+                        .filter(id -> !isMember(id) || markAgeNanos(id) >= TAKE_OVER_AFTER_NANOS)
                         .findFirst()
-                        .ifPresent(this::adopt);
+                        .ifPresent(this::takeOverRemoval);
             }
         }
     }
 
+    /** When {@link #runTurn} must run next, in the mailbox's time. */
     long dueAt() {
-        long due = markedSince.isEmpty() ? Mailbox.NEVER : watchAt;
+        long due = markedSince.isEmpty() ? Mailbox.NEVER : nextCheckAt;
         for (MemberRemoval removal : running.values()) {
             due = Math.min(due, removal.dueAt());
         }
         return due;
     }
 
-    private void adopt(long id) {
+    private void takeOverRemoval(long id) {
         if (!isMember(id)) {
             withdrawMark(id);
             return;
         }
-        watchAt = Mailbox.NEVER;
-        mailbox.then(
+        nextCheckAt = Mailbox.NEVER;
+        mailbox.onCompletion(
                 context.remove(id),
-                _ -> watchSoon(),
+                _ -> scheduleNextCheck(),
                 reason -> {
-                    watchSoon();
-                    // No MemberRemoval runs here, so the main store's own checks have refused the
-                    // call. Give up if the mark is old.
+                    scheduleNextCheck();
+                    // If no MemberRemoval has started, the main store's own checks have refused the
+                    // call. Then give up once the mark is old.
                     if (!running.containsKey(id) && markAgeNanos(id) >= MemberRemoval.STALL_NANOS) {
                         log.warn(
                                 "giving up the removal of a member",
@@ -120,13 +130,15 @@ final class MemberRemovals {
     }
 
     private void withdrawMark(long id) {
-        watchAt = Mailbox.NEVER;
-        mailbox.then(
-                context.setLeaving(id, /* isLeaving= */ false), _ -> watchSoon(), _ -> watchSoon());
+        nextCheckAt = Mailbox.NEVER;
+        mailbox.onCompletion(
+                context.setLeaving(id, /* isLeaving= */ false),
+                _ -> scheduleNextCheck(),
+                _ -> scheduleNextCheck());
     }
 
-    private void watchSoon() {
-        watchAt = mailbox.now() + WATCH_NANOS;
+    private void scheduleNextCheck() {
+        nextCheckAt = mailbox.now() + CHECK_INTERVAL_NANOS;
     }
 
     private boolean isMember(long id) {

@@ -22,8 +22,8 @@ interface MembershipContext {
     /** Returns a keyspace's group; null unless its replica runs here. */
     @Nullable RaftGroup group(long clusterId);
 
-    /** Whether a keyspace's replica does not run here, and is not just starting. */
-    boolean hasTrouble(long clusterId);
+    /** Whether this member's replica of a keyspace is neither running nor starting. */
+    boolean isReplicaDown(long clusterId);
 
     /** Whether another member is connected. */
     boolean isConnected(long memberId);
@@ -35,12 +35,12 @@ interface MembershipContext {
      * Completes with another member's {@link MembershipController#report}, or fails after the
      * timeout.
      */
-    CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
+    CompletionStage<String> fetchReport(ClusterMember member, long timeoutNanos);
 
     boolean leadsMainStore();
 
     /** Whether the main store no longer applies entries here, so that the catalog falls behind. */
-    boolean isDamaged();
+    boolean isMainStoreDamaged();
 
     /** Completes when the catalog and the members here are current. Needs a quorum. */
     CompletionStage<Void> catchUp();
@@ -51,11 +51,11 @@ interface MembershipContext {
     CompletionStage<?> remove(long memberId);
 
     /**
-     * Returns the ID of the member that a replica is on; 0 if this member does not know that one.
+     * Returns the ID of the member that a replica is on; 0 if that is none of the known members.
      */
     default long memberOf(long replicaId) {
         for (long id : members().members().keySet()) {
-            if (ReplicaIds.isOn(replicaId, id)) {
+            if (ReplicaIds.isOnMember(replicaId, id)) {
                 return id;
             }
         }
@@ -63,7 +63,7 @@ interface MembershipContext {
     }
 
     /** Whether a replica is here, or on a member that is connected. */
-    default boolean reaches(long replicaId) {
+    default boolean isReachable(long replicaId) {
         long id = memberOf(replicaId);
         return id == memberId() || (id != 0 && isConnected(id));
     }

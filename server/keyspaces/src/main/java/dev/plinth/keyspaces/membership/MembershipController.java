@@ -22,14 +22,14 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The agent (a loop that is run by {@link #doWork}) that makes the raft groups of all keyspaces
- * follow the cluster's members. Each member runs one. It has neither sockets nor threads, and never
- * blocks.
+ * The agent (a loop that is run by {@link #doWork}) that keeps the membership of each keyspace's
+ * raft group in line with the cluster's members. Each member runs one. It has neither sockets nor
+ * threads, and never blocks.
  *
  * <p>No member commands another. The catalog and the main store's members say what should be, and
  * each group's leader moves toward that ({@link GroupReconciler}). A change of the cluster's
- * members waits until the members' reports show that all groups allow it ({@link
- * MembershipPreconditions}). {@link LeaderBalancer} evens out the leaders.
+ * members waits until the members' reports show that all groups allow it ({@link MembershipGuard}).
+ * {@link LeaderBalancer} evens out the leaders.
  */
 public final class MembershipController implements Agent {
     private static final long IDLE_NANOS_MAX = TimeUnit.HOURS.toNanos(1);
@@ -48,7 +48,7 @@ public final class MembershipController implements Agent {
          * Completes with the member's {@link MembershipController#report}. Fails if there is none
          * in time.
          */
-        CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
+        CompletionStage<String> fetchReport(ClusterMember member, long timeoutNanos);
     }
 
     private final MembershipContext context;
@@ -85,8 +85,8 @@ public final class MembershipController implements Agent {
                 new MembershipController(
                         new LocalMembershipContext(
                                 keyspaces, main.consensus().member(), cluster, peers),
-                        main.around().clock(),
-                        main.around().log());
+                        main.context().clock(),
+                        main.context().log());
         keyspaces.onChange(controller.mailbox::wake);
         keyspaces.onReplicaChange(controller::replicaChanged);
         cluster.guardWith(controller.preconditions());
@@ -95,13 +95,13 @@ public final class MembershipController implements Agent {
 
     /** Sets the action that asks for the agent's next turn, and runs it once. */
     public void wakeWith(Runnable waker) {
-        mailbox.wakeWith(waker);
+        mailbox.setWaker(waker);
         waker.run();
     }
 
     /** Returns this member's {@link MembershipReport} as JSON. Any thread may call this. */
     public String report() {
-        return surveyor.json();
+        return surveyor.ownReportJson();
     }
 
     /**
@@ -111,11 +111,11 @@ public final class MembershipController implements Agent {
      * @return completes when the transfers have ended, which may be never if a new leader fails
      */
     public CompletableFuture<?> handOverAll() {
-        return new StopHandover(context, surveyor).run();
+        return new ShutdownLeaderTransfer(context, surveyor).run();
     }
 
     DependentGroups preconditions() {
-        return new MembershipPreconditions(context, surveyor, removals);
+        return new MembershipGuard(context, surveyor, removals);
     }
 
     void replicaChanged(long clusterId) {
@@ -136,16 +136,16 @@ public final class MembershipController implements Agent {
 
     @Override
     public int doWork() {
-        noticeMainStore();
+        handleMainStoreChanges();
         int done = 0;
         for (long clusterId : List.copyOf(changedReplicas)) {
             changedReplicas.remove(clusterId);
-            consider(clusterId);
+            groupMayHaveChanged(clusterId);
             done++;
         }
-        done += mailbox.runAll() + reconciler.turn();
-        removals.turn();
-        balancer.turn();
+        done += mailbox.runAll() + reconciler.runTurn();
+        removals.runTurn();
+        balancer.runTurn();
         return done;
     }
 
@@ -153,12 +153,13 @@ public final class MembershipController implements Agent {
      * Looks at the groups that a change of the catalog or of the members affects. Only a change of
      * the members, or of those marked as leaving, affects all groups.
      */
-    private void noticeMainStore() {
+    private void handleMainStoreChanges() {
         Catalog newCatalog = context.catalog();
         ClusterView newCluster = context.members();
-        boolean concernsAll =
-                !newCluster.equals(cluster) || !newCatalog.leaving().equals(catalog.leaving());
-        boolean isSame = !concernsAll && newCatalog.equals(catalog);
+        boolean affectsAllGroups =
+                !newCluster.equals(cluster)
+                        || !newCatalog.leavingMembers().equals(catalog.leavingMembers());
+        boolean isSame = !affectsAllGroups && newCatalog.equals(catalog);
         catalog = newCatalog;
         cluster = newCluster;
         if (isSame) {
@@ -169,16 +170,16 @@ public final class MembershipController implements Agent {
         for (Keyspace keyspace : catalog.keyspaces()) {
             if (keyspace.state() != Keyspace.State.DELETED) {
                 keyspaces.put(keyspace.clusterId(), keyspace);
-                if (concernsAll || !keyspace.equals(before.get(keyspace.clusterId()))) {
-                    consider(keyspace.clusterId());
+                if (affectsAllGroups || !keyspace.equals(before.get(keyspace.clusterId()))) {
+                    groupMayHaveChanged(keyspace.clusterId());
                 }
             }
         }
     }
 
-    private void consider(long clusterId) {
-        reconciler.consider(clusterId);
-        balancer.consider(clusterId);
+    private void groupMayHaveChanged(long clusterId) {
+        reconciler.scheduleIfNeeded(clusterId);
+        balancer.noteLeader(clusterId);
     }
 
     private @Nullable Keyspace keyspace(long clusterId) {

@@ -20,9 +20,10 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the {@link MembershipController}, which keeps the keyspaces' raft groups in step with the
- * cluster's members, once there are keyspaces. This class gives it a thread, serves this member's
- * report on its replicas at the peer port, and fetches the reports of the other members.
+ * Connects the {@link MembershipController} to a running member. That controller keeps the
+ * keyspaces' raft groups in step with the cluster's members. This class starts it once there are
+ * keyspaces, serves this member's report on its replicas at the peer port, and fetches the reports
+ * of the other members. At a shutdown, it has the controller hand over this member's leaderships.
  */
 public final class MembershipEndpoint {
     private static final int REPORT_BYTES_MAX = 4 << 20;
@@ -31,7 +32,7 @@ public final class MembershipEndpoint {
      * How many election timeouts a stopping member waits for the transfers of its leaderships. Raft
      * gives up a transfer after one.
      */
-    private static final int ELECTION_TIMEOUTS = 2;
+    private static final int HANDOVER_ELECTION_TIMEOUTS = 2;
 
     private final RunningMember member;
     private volatile @Nullable MembershipController controller;
@@ -48,7 +49,7 @@ public final class MembershipEndpoint {
         MembershipEndpoint endpoint = new MembershipEndpoint(member);
         member.serve(
                 PeerRoute.REPLICAS,
-                exchange -> RequestBody.ignored(() -> endpoint.respond(exchange)));
+                exchange -> RequestBody.discardThen(() -> endpoint.respond(exchange)));
         return endpoint;
     }
 
@@ -71,21 +72,20 @@ public final class MembershipEndpoint {
     }
 
     /**
-     * Hands over all leaderships of keyspaces, and waits for that. Call this after the steward,
-     * which may delay a stop, has let the member stop, and before the replicas and their links
-     * close.
+     * Hands over all leaderships of keyspaces, and waits for that. Call this during a shutdown:
+     * after the steward has stopped delaying it, and before the replicas and their links close.
      */
     public void handOver() throws InterruptedException {
         MembershipController started = controller;
         if (started == null) {
             return;
         }
-        long millis = member.opened().around().config().raft().electionMillis();
+        long millis = member.opened().context().config().raft().electionMillis();
         try {
-            started.handOverAll().get(ELECTION_TIMEOUTS * millis, TimeUnit.MILLISECONDS);
+            started.handOverAll().get(HANDOVER_ELECTION_TIMEOUTS * millis, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
             member.opened()
-                    .around()
+                    .context()
                     .log()
                     .warn(
                             "not all keyspaces were handed over; the rest will elect a leader",
@@ -127,7 +127,7 @@ public final class MembershipEndpoint {
 
         /** Tries one URL after the other. */
         @Override
-        public CompletionStage<String> ask(ClusterMember other, long timeoutNanos) {
+        public CompletionStage<String> fetchReport(ClusterMember other, long timeoutNanos) {
             CompletionStage<PeerHttp.Response> response =
                     CompletableFuture.failedStage(new IOException("no peer URL"));
             for (String url : other.peerUrls()) {
@@ -136,10 +136,11 @@ public final class MembershipEndpoint {
                                 _ -> get(url, timeoutNanos / other.peerUrls().size()));
             }
             return response.thenComposeAsync(
-                    it ->
-                            it.status() == 200
-                                    ? CompletableFuture.completedStage(it.text())
-                                    : CompletableFuture.failedStage(new IOException(it.text())),
+                    httpResponse ->
+                            httpResponse.status() == 200
+                                    ? CompletableFuture.completedStage(httpResponse.text())
+                                    : CompletableFuture.failedStage(
+                                            new IOException(httpResponse.text())),
                     background(member));
         }
 

@@ -7,15 +7,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member tells the others about its replicas. The names of the components are those of its
- * JSON, so they must not change.
+ * What a member tells the others about its replicas of keyspaces. The names of the components are
+ * the field names in JSON, so they must not change.
  *
  * @param upNanos for how long it has run its keyspaces
  * @param isDamaged whether its main store no longer applies entries, so that its catalog falls
  *     behind
- * @param leaving the members that its catalog marked for removal before it looked at its replicas
+ * @param leaving the members that its catalog marks for removal. The member reads these marks
+ *     before it reads the state of its replicas
  * @param replicas its replicas that run, by cluster ID
- * @param troubled the keyspaces whose replicas do not run, and are not just starting
+ * @param troubled the cluster IDs of the keyspaces whose replicas are neither running nor starting
  * @param peerUrls the peer URLs of the cluster's members, by member ID. Release 0.4.0 sends none
  */
 record MembershipReport(
@@ -24,7 +25,7 @@ record MembershipReport(
         boolean isStopping,
         boolean isDamaged,
         Set<Long> leaving,
-        Map<Long, Running> replicas,
+        Map<Long, ReplicaStatus> replicas,
         Set<Long> troubled,
         Map<Long, List<String>> peerUrls) {
 
@@ -33,15 +34,16 @@ record MembershipReport(
      *
      * @param led its view of the group if it is the leader; otherwise null
      */
-    record Running(long id, long term, long leaderId, @Nullable Led led) {}
+    record ReplicaStatus(long id, long term, long leaderId, @Nullable LeaderView led) {}
 
     /**
      * A leader's view of its group.
      *
      * @param isChanging whether a change of the group is under way
      */
-    record Led(List<Long> voters, List<Long> learners, Set<Long> caughtUp, boolean isChanging) {
-        Led {
+    record LeaderView(
+            List<Long> voters, List<Long> learners, Set<Long> caughtUp, boolean isChanging) {
+        LeaderView {
             voters = List.copyOf(voters);
             learners = List.copyOf(learners);
             caughtUp = Set.copyOf(caughtUp);

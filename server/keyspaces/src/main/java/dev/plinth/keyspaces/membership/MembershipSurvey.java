@@ -5,9 +5,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reports of the connected members about all their replicas, from about the same time. A change
- * of the cluster concerns every keyspace's group, so one report covers all groups. A survey wakes
- * no idle group, and therefore cannot show that an idle replica hangs.
+ * The reports of the connected members about all their keyspace replicas, from about the same time.
+ * Each report covers the raft groups of all keyspaces, because a change of the cluster's members
+ * concerns them all. A survey wakes no idle group, and therefore cannot show that an idle replica
+ * hangs.
  *
  * @param reports the reports by member ID, including this member's own. A member that has not
  *     answered is missing
@@ -18,26 +19,26 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
             long clusterId,
             long id,
             long term,
-            MembershipReport.Led view,
-            MembershipReport member) {}
+            MembershipReport.LeaderView view,
+            MembershipReport memberReport) {}
 
     /**
-     * Returns a group's leader; null if no member leads it in the latest term that any of them
-     * knows.
+     * Returns a group's leader in the latest reported term; null if no replica reports that it
+     * leads in that term.
      */
     @Nullable Leader leader(long clusterId) {
         Leader leader = null;
-        long latest = 0;
+        long latestTerm = 0;
         for (MembershipReport report : reports.values()) {
-            MembershipReport.Running replica = report.replicas().get(clusterId);
-            if (replica != null && replica.term() >= latest) {
-                latest = replica.term();
+            MembershipReport.ReplicaStatus replica = report.replicas().get(clusterId);
+            if (replica != null && replica.term() >= latestTerm) {
+                latestTerm = replica.term();
                 if (replica.led() != null) {
-                    leader = new Leader(clusterId, replica.id(), latest, replica.led(), report);
+                    leader = new Leader(clusterId, replica.id(), latestTerm, replica.led(), report);
                 }
             }
         }
-        return leader != null && leader.term() == latest ? leader : null;
+        return leader != null && leader.term() == latestTerm ? leader : null;
     }
 
     /**
@@ -45,7 +46,7 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
      * up.
      */
     boolean hasCaughtUp(Leader leader, long replicaId) {
-        MembershipReport.Running replica = staying(leader.clusterId(), replicaId);
+        MembershipReport.ReplicaStatus replica = activeReplica(leader.clusterId(), replicaId);
         return replica != null
                 && replica.term() == leader.term()
                 && replica.leaderId() == leader.id()
@@ -53,9 +54,9 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
     }
 
     /** What a replica reports; null unless it runs on a member that is not stopping. */
-    MembershipReport.@Nullable Running staying(long clusterId, long replicaId) {
+    MembershipReport.@Nullable ReplicaStatus activeReplica(long clusterId, long replicaId) {
         MembershipReport report = reportOf(replicaId);
-        MembershipReport.Running replica =
+        MembershipReport.ReplicaStatus replica =
                 report == null || report.isStopping() ? null : report.replicas().get(clusterId);
         return replica != null && replica.id() == replicaId ? replica : null;
     }
@@ -63,7 +64,7 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
     /** The report of the member that a replica is on; null if that member has not answered. */
     @Nullable MembershipReport reportOf(long replicaId) {
         for (MembershipReport report : reports.values()) {
-            if (ReplicaIds.isOn(replicaId, report.memberId())) {
+            if (ReplicaIds.isOnMember(replicaId, report.memberId())) {
                 return report;
             }
         }

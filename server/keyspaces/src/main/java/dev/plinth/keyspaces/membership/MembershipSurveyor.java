@@ -18,8 +18,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.LongPredicate;
 
 /**
- * Makes this member's report on its replicas, and asks the other members for theirs. It wakes no
- * idle group. Any thread may use it.
+ * Makes this member's report on its replicas of keyspaces, and asks the other members for theirs.
+ * All reports together are a <em>survey</em>. It wakes no idle raft group. Any thread may use it.
  */
 final class MembershipSurveyor {
     static final long TIMEOUT_NANOS = 2_000_000_000L;
@@ -33,7 +33,10 @@ final class MembershipSurveyor {
 
     private final MembershipContext context;
     private final Mailbox mailbox;
+
+    /** Whether a change of the members is under way in the group with this cluster ID. */
     private final LongPredicate isChanging;
+
     private volatile boolean isStopping;
 
     MembershipSurveyor(MembershipContext context, Mailbox mailbox, LongPredicate isChanging) {
@@ -43,7 +46,7 @@ final class MembershipSurveyor {
     }
 
     /** Marks this member as stopping in its reports, so that the others no longer count on it. */
-    void stop() {
+    void markStopping() {
         isStopping = true;
     }
 
@@ -51,7 +54,7 @@ final class MembershipSurveyor {
         return isStopping;
     }
 
-    String json() {
+    String ownReportJson() {
         return Json.GSON.toJson(ownReport());
     }
 
@@ -66,32 +69,34 @@ final class MembershipSurveyor {
     }
 
     /**
-     * Like {@link #survey}, but a damaged member then also asks the members that only the others
-     * list. A damaged member has stopped applying entries, so it neither knows nor is connected to
-     * those that were added since. These get half the timeout. The steward calls this before a
-     * repair, and its own survey may have waited for a dead member too, and must still be recent
-     * when this one ends.
+     * Like {@link #survey}, but if this member is damaged, it also asks the members that it only
+     * learns of from the first round's reports. A damaged member has stopped applying entries, so
+     * it does not know the members that were added since.
+     *
+     * <p>The second round gets only half the timeout. Before a repair, the steward (the member's
+     * repair controller) makes a survey of its own, and then calls this method. Its survey must not
+     * become outdated meanwhile, even if a dead member makes the rounds time out.
      */
-    CompletableFuture<MembershipSurvey> surveyWithLaterMembers(long timeoutNanos) {
+    CompletableFuture<MembershipSurvey> surveyIncludingUnknownMembers(long timeoutNanos) {
         CompletableFuture<MembershipSurvey> known = survey(timeoutNanos);
-        return context.isDamaged()
+        return context.isMainStoreDamaged()
                 ? known.thenCompose(
-                        first -> ask(laterMembers(first), first.reports(), timeoutNanos / 2))
+                        first -> ask(unknownMembers(first), first.reports(), timeoutNanos / 2))
                 : known;
     }
 
-    private List<ClusterMember> laterMembers(MembershipSurvey survey) {
-        Map<Long, List<String>> later = new TreeMap<>();
-        survey.reports().values().forEach(report -> later.putAll(report.peerUrls()));
+    private List<ClusterMember> unknownMembers(MembershipSurvey survey) {
+        Map<Long, List<String>> urlsOfUnknown = new TreeMap<>();
+        survey.reports().values().forEach(report -> urlsOfUnknown.putAll(report.peerUrls()));
         ClusterView known = context.members();
-        later.keySet().removeAll(known.members().keySet());
-        later.keySet().removeAll(known.removed());
-        return later.entrySet().stream()
-                .map(it ->
+        urlsOfUnknown.keySet().removeAll(known.members().keySet());
+        urlsOfUnknown.keySet().removeAll(known.removedIds());
+        return urlsOfUnknown.entrySet().stream()
+                .map(idAndUrls ->
                         new ClusterMember(
-                                it.getKey(),
+                                idAndUrls.getKey(),
                                 /* name= */ "",
-                                it.getValue(),
+                                idAndUrls.getValue(),
                                 /* clientUrls= */ List.of(),
                                 /* isLearner= */ false))
                 .toList();
@@ -104,7 +109,7 @@ final class MembershipSurveyor {
         List<CompletableFuture<?>> requests = new ArrayList<>();
         for (ClusterMember member : members) {
             requests.add(
-                    context.ask(member, timeoutNanos)
+                    context.fetchReport(member, timeoutNanos)
                             .thenApply(text -> Json.GSON.fromJson(text, MembershipReport.class))
                             .thenAccept(report -> {
                                 // Check the ID, because after a repair, another member runs at the
@@ -116,8 +121,8 @@ final class MembershipSurveyor {
                             .toCompletableFuture());
         }
         return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new))
-                // A failed request only leaves that member without a report, and the rules count on
-                // no such member.
+                // A failed request only leaves that member without a report. The rules do not rely
+                // on a member without one.
                 .handle((_, _) -> {
                     reports.put(context.memberId(), ownReport());
                     return new MembershipSurvey(reports);
@@ -126,14 +131,14 @@ final class MembershipSurveyor {
 
     private MembershipReport ownReport() {
         Catalog catalog = context.catalog();
-        Map<Long, MembershipReport.Running> replicas = new HashMap<>();
+        Map<Long, MembershipReport.ReplicaStatus> replicas = new HashMap<>();
         Set<Long> troubled = new HashSet<>();
         for (Keyspace keyspace : catalog.keyspaces()) {
             long clusterId = keyspace.clusterId();
             RaftGroup group = context.group(clusterId);
             if (group != null) {
                 replicas.put(clusterId, describe(clusterId, group));
-            } else if (context.hasTrouble(clusterId)) {
+            } else if (context.isReplicaDown(clusterId)) {
                 troubled.add(clusterId);
             }
         }
@@ -143,28 +148,28 @@ final class MembershipSurveyor {
                 context.memberId(),
                 mailbox.now(),
                 isStopping,
-                context.isDamaged(),
-                catalog.leaving(),
+                context.isMainStoreDamaged(),
+                catalog.leavingMembers(),
                 replicas,
                 troubled,
                 peerUrls);
     }
 
-    private MembershipReport.Running describe(long clusterId, RaftGroup group) {
+    private MembershipReport.ReplicaStatus describe(long clusterId, RaftGroup group) {
         long term = group.term();
         long leaderId = group.leaderId();
         if (leaderId != group.id()) {
-            return new MembershipReport.Running(group.id(), term, leaderId, /* led= */ null);
+            return new MembershipReport.ReplicaStatus(group.id(), term, leaderId, /* led= */ null);
         }
         // The view is read before isChanging. So a removal that shows in the view has either ended,
         // or is reported as under way.
         ConfState view = group.view().confState();
-        var led =
-                new MembershipReport.Led(
+        var leaderView =
+                new MembershipReport.LeaderView(
                         view.voters(),
                         view.learners(),
-                        group.caughtUp(),
+                        group.caughtUpIds(),
                         isChanging.test(clusterId));
-        return new MembershipReport.Running(group.id(), term, leaderId, led);
+        return new MembershipReport.ReplicaStatus(group.id(), term, leaderId, leaderView);
     }
 }

@@ -15,24 +15,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides from a survey, the members' reports on their replicas, whether the keyspaces allow a
- * change of the cluster's members. Each method named {@code against...} returns an objection, which
- * is a text that names the keyspaces in the way, or null if the change may go ahead.
+ * Decides whether the keyspaces allow a change of the cluster's members. It uses a survey, which
+ * has the members' reports on their replicas. Each method named {@code objectionTo...} returns a
+ * text that names the keyspaces in the way, or null if the change may go ahead. A keyspace is
+ * <em>broken</em> if the voters that can run it are no majority.
  *
- * <p>Only active keyspaces object, and not orphans, which have no replicas since a restore of the
- * main store. One that is being created has nothing to lose. A deleted one follows the members if
- * it comes back, and deleting is the way out if one is broken for good. A keyspace is
- * <em>broken</em> if so many voters cannot run it that the rest are no majority.
+ * <p>Only active keyspaces with replicas object. An <em>orphan</em>, whose record came from a
+ * restore of the main store, has no replicas. A keyspace that is being created has nothing to lose.
+ * A deleted keyspace adapts to the new members if it is undeleted, so deleting is the way out if a
+ * keyspace is broken for good.
  */
 record PreconditionRules(
         long selfId, Catalog catalog, ClusterView cluster, MembershipSurvey survey) {
     private static final int NAMES_MAX = 10;
 
     /** Objects unless all keyspaces keep their majority while these members are down. */
-    @Nullable String againstAbsence(Set<Long> absent) {
-        List<Keyspace> weak = new ArrayList<>();
+    @Nullable String objectionToAbsence(Set<Long> absent) {
+        List<Keyspace> losingMajority = new ArrayList<>();
         List<Keyspace> leaderless = new ArrayList<>();
-        for (Keyspace keyspace : active()) {
+        for (Keyspace keyspace : activeKeyspaces()) {
             MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
             if (leader == null) {
                 if (!isBroken(keyspace)) {
@@ -41,11 +42,13 @@ record PreconditionRules(
             } else if (!Quorum.isMajority(
                     leader.view().voters(),
                     // A leaving replica may be gone in a moment.
-                    id -> works(leader, id, absent) && !isOnAny(id, catalog.leaving()))) {
-                weak.add(keyspace);
+                    id ->
+                            isAvailable(leader, id, absent)
+                                    && !isOnAny(id, catalog.leavingMembers()))) {
+                losingMajority.add(keyspace);
             }
         }
-        return objection(weak, "too few replicas would work in ", leaderless);
+        return objection(losingMajority, "too few replicas would work in ", leaderless);
     }
 
     /**
@@ -53,42 +56,43 @@ record PreconditionRules(
      * {@code absent} are down. Even a broken keyspace objects, since the member may have its last
      * good copy.
      */
-    @Nullable String againstRemoval(long memberId, Set<Long> absent) {
-        List<Keyspace> weak = new ArrayList<>();
+    @Nullable String objectionToRemoval(long memberId, Set<Long> absent) {
+        List<Keyspace> losingMajority = new ArrayList<>();
         List<Keyspace> leaderless = new ArrayList<>();
-        for (Keyspace keyspace : active()) {
+        for (Keyspace keyspace : activeKeyspaces()) {
             MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
             if (leader == null) {
-                if (mayVote(memberId, keyspace) && !mayBeDeleted(memberId, keyspace)) {
+                if (mightBeVoter(memberId, keyspace)
+                        && !mayHaveMissedDeletion(memberId, keyspace)) {
                     leaderless.add(keyspace);
                 }
                 continue;
             }
             ReplicaRemovalRules rules =
                     new ReplicaRemovalRules(
-                            leader.view().voters(), id -> works(leader, id, absent));
+                            leader.view().voters(), id -> isAvailable(leader, id, absent));
             if (!rules.mayRemoveMember(memberId)) {
-                weak.add(keyspace);
+                losingMajority.add(keyspace);
             }
         }
-        return objection(weak, "too few replicas would work in ", leaderless);
+        return objection(losingMajority, "too few replicas would work in ", leaderless);
     }
 
     /** Objects unless a learner has caught up in every keyspace that is not broken. */
-    @Nullable String againstPromotion(long memberId) {
-        if (catalog.leaving().contains(memberId)) {
-            return "member " + name(cluster, memberId) + " is being removed";
+    @Nullable String objectionToPromotion(long memberId) {
+        if (catalog.leavingMembers().contains(memberId)) {
+            return "member " + memberName(cluster, memberId) + " is being removed";
         }
         MembershipReport report = survey.reports().get(memberId);
         if (report == null) {
             return "member %s reports no keyspaces; it may be starting, or be an etcd or an older Plinth"
-                    .formatted(name(cluster, memberId));
+                    .formatted(memberName(cluster, memberId));
         }
         List<Keyspace> behind = new ArrayList<>();
         List<Keyspace> leaderless = new ArrayList<>();
-        for (Keyspace keyspace : active()) {
+        for (Keyspace keyspace : activeKeyspaces()) {
             MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
-            MembershipReport.Running replica = report.replicas().get(keyspace.clusterId());
+            MembershipReport.ReplicaStatus replica = report.replicas().get(keyspace.clusterId());
             if (leader == null) {
                 if (!isBroken(keyspace)) {
                     leaderless.add(keyspace);
@@ -98,30 +102,33 @@ record PreconditionRules(
             }
         }
         return objection(
-                behind, "member " + name(cluster, memberId) + " has not caught up in ", leaderless);
+                behind,
+                "member " + memberName(cluster, memberId) + " has not caught up in ",
+                leaderless);
     }
 
     /** Returns the keyspaces that may still have a leaving member's replica in their groups. */
-    List<Keyspace> remaining(long memberId) {
+    List<Keyspace> keyspacesStillOn(long memberId) {
         return catalog.keyspaces().stream()
                 .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
-                .filter(keyspace -> !keyspace.isOrphan() && mayStillHave(keyspace, memberId))
+                .filter(keyspace ->
+                        !keyspace.isOrphan() && mayStillHaveReplicaOn(keyspace, memberId))
                 .toList();
     }
 
-    private boolean mayStillHave(Keyspace keyspace, long memberId) {
+    private boolean mayStillHaveReplicaOn(Keyspace keyspace, long memberId) {
         MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
         if (leader == null) {
-            return keyspace.state() == Keyspace.State.ACTIVE && mayVote(memberId, keyspace);
+            return keyspace.state() == Keyspace.State.ACTIVE && mightBeVoter(memberId, keyspace);
         }
         // A leader that does not know that the member is leaving could add it again.
-        return !leader.member().leaving().contains(memberId)
+        return !leader.memberReport().leaving().contains(memberId)
                 || leader.view().isChanging()
                 || Stream.concat(leader.view().voters().stream(), leader.view().learners().stream())
-                        .anyMatch(id -> ReplicaIds.isOn(id, memberId));
+                        .anyMatch(id -> ReplicaIds.isOnMember(id, memberId));
     }
 
-    private boolean mayVote(long memberId, Keyspace keyspace) {
+    private boolean mightBeVoter(long memberId, Keyspace keyspace) {
         ClusterMember member = cluster.members().get(memberId);
         return member != null
                 && !member.isLearner()
@@ -130,11 +137,11 @@ record PreconditionRules(
 
     /**
      * Whether the keyspace may have been deleted without this member's knowledge. A damaged member
-     * applies no entries, so it may have missed a deletion. When it checks its own removal for a
-     * repair, that keyspace would otherwise object for ever. The member that removes it checks
-     * again, with a current catalog.
+     * applies no entries, so it may have missed a deletion. Before a repair, it checks its own
+     * removal, and the deleted keyspace would object to that for ever. Ignoring the keyspace is
+     * safe, because the member that carries out the removal checks again, with a current catalog.
      */
-    private boolean mayBeDeleted(long memberId, Keyspace keyspace) {
+    private boolean mayHaveMissedDeletion(long memberId, Keyspace keyspace) {
         MembershipReport report = survey.reports().get(memberId);
         return memberId == selfId
                 && report != null
@@ -157,15 +164,15 @@ record PreconditionRules(
                 });
     }
 
-    private boolean works(MembershipSurvey.Leader leader, long replicaId, Set<Long> absent) {
+    private boolean isAvailable(MembershipSurvey.Leader leader, long replicaId, Set<Long> absent) {
         return survey.hasCaughtUp(leader, replicaId) && !isOnAny(replicaId, absent);
     }
 
     private static boolean isOnAny(long replicaId, Set<Long> memberIds) {
-        return memberIds.stream().anyMatch(id -> ReplicaIds.isOn(replicaId, id));
+        return memberIds.stream().anyMatch(id -> ReplicaIds.isOnMember(replicaId, id));
     }
 
-    private List<Keyspace> active() {
+    private List<Keyspace> activeKeyspaces() {
         return catalog.keyspaces().stream()
                 .filter(keyspace -> keyspace.state() == Keyspace.State.ACTIVE)
                 .filter(keyspace -> !keyspace.isOrphan())
@@ -176,18 +183,18 @@ record PreconditionRules(
             List<Keyspace> affected, String why, List<Keyspace> leaderless) {
         List<String> parts = new ArrayList<>();
         if (!affected.isEmpty()) {
-            parts.add(why + names(affected));
+            parts.add(why + describeKeyspaces(affected));
         }
         if (!leaderless.isEmpty()) {
             parts.add(
                     "there is no leader in "
-                            + names(leaderless)
+                            + describeKeyspaces(leaderless)
                             + "; restore or delete a keyspace that is broken for good");
         }
         return parts.isEmpty() ? null : String.join("; ", parts);
     }
 
-    static String names(List<Keyspace> keyspaces) {
+    static String describeKeyspaces(List<Keyspace> keyspaces) {
         List<String> names = keyspaces.stream().map(Keyspace::name).distinct().sorted().toList();
         int shown = Math.min(names.size(), NAMES_MAX);
         return (names.size() == 1 ? "keyspace " : "keyspaces ")
@@ -196,7 +203,7 @@ record PreconditionRules(
     }
 
     /** A member's name, or its ID if it has none. */
-    static String name(ClusterView cluster, long memberId) {
+    static String memberName(ClusterView cluster, long memberId) {
         ClusterMember member = cluster.members().get(memberId);
         return member == null || member.name().isEmpty() ? MemberIds.text(memberId) : member.name();
     }

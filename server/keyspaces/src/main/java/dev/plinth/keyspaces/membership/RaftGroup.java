@@ -14,10 +14,10 @@ interface RaftGroup {
     /**
      * Raft's state at one moment.
      *
-     * @param stored the last index that each replica has stored; empty unless this replica leads,
-     *     and is not transferring its leadership
+     * @param matchIndexes the last index that each replica has stored; empty unless this replica
+     *     leads, and is not transferring its leadership
      */
-    record Progress(long term, long appliedIndex, Map<Long, Long> stored) {}
+    record Progress(long term, long appliedIndex, Map<Long, Long> matchIndexes) {}
 
     /** The ID of this member's replica. */
     long id();
@@ -36,12 +36,12 @@ interface RaftGroup {
      * On the leader, returns the IDs of the replicas that had all or nearly all of the log when
      * they last responded.
      */
-    Set<Long> caughtUp();
+    Set<Long> caughtUpIds();
 
-    CompletableFuture<Progress> inspect();
+    CompletableFuture<Progress> readProgress();
 
     /** Carries out a change. A caller that stops waiting must complete or cancel the future. */
-    CompletableFuture<?> take(GroupChange change);
+    CompletableFuture<?> apply(GroupChange change);
 
     default boolean isLeader() {
         return leaderId() == id();

@@ -16,19 +16,19 @@ import java.util.function.LongSupplier;
  * Keeps keyspaces from using the last free space of a disk, because their quotas may add up to more
  * than the disk has. A full disk would stop every store, also the main one.
  *
- * <p>The reserve is a tenth of the disk, and at most 2 GiB. Once the free space falls below it, the
- * keyspaces whose files have at least the mean size may not grow. Once half of it is gone, none
- * may. Deletes, compactions and defragmentations go on, and the refusals end when there is room
- * again.
+ * <p>The reserve is a tenth of the disk, and at most 2 GiB. Once the free space falls below the
+ * reserve, only keyspaces that are smaller than the average may grow. Once half of the reserve is
+ * gone, no keyspace may grow. Deletes, compactions and defragmentations go on, and the refusals end
+ * when there is room again.
  *
  * <p>Any thread may use it. It reads the disk's free space when it is asked, at most ten times a
  * second.
  */
 public final class DiskReserve {
-    static final long LOOK_NANOS = 100_000_000;
+    static final long REFRESH_INTERVAL_NANOS = 100_000_000;
 
     /** The reserve is the disk's size divided by this. */
-    private static final int RESERVE_PARTS = 10;
+    private static final int RESERVE_DIVISOR = 10;
 
     private static final long RESERVE_BYTES_MAX = 2L << 30;
     private static final long ANY_SIZE = Long.MAX_VALUE;
@@ -37,14 +37,14 @@ public final class DiskReserve {
     private final Path directory;
     private final Clock clock;
     private final Log log;
-    private final Set<LongSupplier> sizes = ConcurrentHashMap.newKeySet();
-    private final ReentrantLock looking = new ReentrantLock();
-    private volatile long dueNanos;
+    private final Set<LongSupplier> keyspaceSizes = ConcurrentHashMap.newKeySet();
+    private final ReentrantLock refreshLock = new ReentrantLock();
+    private volatile long nextRefreshNanos;
 
     /** The free space beyond the reserve; negative if part of the reserve is used. */
     private volatile long spareBytes = Long.MAX_VALUE;
 
-    private volatile boolean isExhausted;
+    private volatile boolean isMostlyUsed;
     private volatile boolean isCritical;
 
     /** Only keyspaces with fewer bytes than this may grow. */
@@ -55,32 +55,32 @@ public final class DiskReserve {
         this.directory = directory;
         this.clock = clock;
         this.log = log;
-        this.dueNanos = clock.monotonicNanos();
+        this.nextRefreshNanos = clock.monotonicNanos();
     }
 
     /** Adds a keyspace, given as a function that returns the size of its files on this disk. */
     void add(LongSupplier sizeBytes) {
-        sizes.add(sizeBytes);
+        keyspaceSizes.add(sizeBytes);
     }
 
     void remove(LongSupplier sizeBytes) {
-        sizes.remove(sizeBytes);
+        keyspaceSizes.remove(sizeBytes);
     }
 
     /** How much of a file system the keyspaces leave free. */
-    public static long bytesOf(FileSystemStatus status) {
-        return Math.min(status.totalBytes() / RESERVE_PARTS, RESERVE_BYTES_MAX);
+    public static long reserveBytes(FileSystemStatus status) {
+        return Math.min(status.totalBytes() / RESERVE_DIVISOR, RESERVE_BYTES_MAX);
     }
 
     boolean mayGrow(LongSupplier sizeBytes) {
-        lookIfDue();
+        refreshIfDue();
         long limit = sizeLimit;
         return limit == ANY_SIZE || sizeBytes.getAsLong() < limit;
     }
 
     /** The free space beyond the reserve; negative if part of the reserve is used. */
     long spareBytes() {
-        lookIfDue();
+        refreshIfDue();
         return spareBytes;
     }
 
@@ -88,40 +88,40 @@ public final class DiskReserve {
      * Whether three quarters of the reserve are gone. A replica that keeps growing may then be
      * stopped.
      */
-    boolean isExhausted() {
-        lookIfDue();
-        return isExhausted;
+    boolean isMostlyUsed() {
+        refreshIfDue();
+        return isMostlyUsed;
     }
 
     /** Whether less than a sixteenth of the reserve is left. */
     boolean isCritical() {
-        lookIfDue();
+        refreshIfDue();
         return isCritical;
     }
 
-    private void lookIfDue() {
+    private void refreshIfDue() {
         long now = clock.monotonicNanos();
-        if (now - dueNanos >= 0 && looking.tryLock()) {
+        if (now - nextRefreshNanos >= 0 && refreshLock.tryLock()) {
             try {
-                dueNanos = now + LOOK_NANOS;
-                look();
+                nextRefreshNanos = now + REFRESH_INTERVAL_NANOS;
+                refresh();
             } finally {
-                looking.unlock();
+                refreshLock.unlock();
             }
         }
     }
 
-    private void look() {
+    private void refresh() {
         FileSystemStatus status;
         try {
             status = disk.fileSystem(directory);
         } catch (IOException _) {
             return; // If the disk has failed, the writes to it will report that.
         }
-        long reserve = bytesOf(status);
+        long reserve = reserveBytes(status);
         long free = status.availableBytes();
         spareBytes = free - reserve;
-        isExhausted = free < reserve / 4;
+        isMostlyUsed = free < reserve / 4;
         isCritical = free < reserve / 16;
         long before = sizeLimit;
         sizeLimit = free >= reserve ? ANY_SIZE : free >= reserve / 2 ? meanBytes() : 0;
@@ -142,6 +142,6 @@ public final class DiskReserve {
     }
 
     private long meanBytes() {
-        return (long) sizes.stream().mapToLong(LongSupplier::getAsLong).average().orElse(0);
+        return (long) keyspaceSizes.stream().mapToLong(LongSupplier::getAsLong).average().orElse(0);
     }
 }

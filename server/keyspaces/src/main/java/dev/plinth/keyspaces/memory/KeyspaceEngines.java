@@ -3,9 +3,9 @@ package dev.plinth.keyspaces.memory;
 import dev.plinth.keyspaces.memory.QuotaAllocator.Reclaimable;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.watch.BuildTurn;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.memory.MemoryPlan;
@@ -45,9 +45,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
      * How much of a database is mapped at first. That is enough for most databases, and a thousand
      * such mappings fit any address space.
      */
-    private static final long MAP_BYTES = 128 << 20;
+    private static final long INITIAL_MAP_BYTES = 128 << 20;
 
-    private static final long GROWTH_BYTES = 1 << 20;
+    private static final long FILE_GROWTH_STEP_BYTES = 1 << 20;
 
     /**
      * The write buffer is flushed at this size, and holds up to 32 times as much. A larger buffer
@@ -63,25 +63,28 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private static final int SPILL_BYTES = 2 << 20;
 
     /**
-     * The heap divided by this is how many keyspaces may read history for their watchers at once.
-     * Such a read holds up to 5 MiB, which no budget is charged for.
+     * The heap's size divided by this is the number of keyspaces that may read history for their
+     * watchers at the same time. Such a read holds up to 5 MiB, which is charged to no budget.
      */
     private static final long HEAP_BYTES_PER_HISTORY_READ = 64 << 20;
 
-    /** Watch messages may exceed the budgets of all keyspaces by their total divided by this. */
-    private static final int OVERCOMMIT_PARTS = 4;
+    /**
+     * Watch messages may exceed the keyspaces' budgets by a quarter of the total memory for
+     * requests.
+     */
+    private static final int OVERCOMMIT_DIVISOR = 4;
 
     /**
-     * The smallest guarantee of memory that makes a keyspace usable: enough for two calls at once,
-     * and about 2,000 keys.
+     * Each keyspace is guaranteed some memory of each kind. These are the smallest guarantees that
+     * make it usable: enough for two calls at once, and about 2,000 keys.
      */
-    private static final Map<Kind, Long> LEAST_BYTES =
+    private static final Map<Kind, Long> GUARANTEE_BYTES_MIN =
             Map.of(Kind.CALLS, 14L << 10, Kind.INDEX, 128L << 10);
 
     /** Takes memory from a keyspace that holds more than its share, while another one lacks it. */
     public interface Reclaimer {
         /** Runs a short task after one second. */
-        void inASecond(Runnable task);
+        void runAfterOneSecond(Runnable task);
 
         /**
          * Closes a keyspace's client connections at this member, which ends their calls and
@@ -106,7 +109,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
      *     already
      */
     public KeyspaceEngines(OpenedMember main, StoreQuotas memory) {
-        this(main.around(), writePathOf(main), memory);
+        this(main.context(), writePathOf(main), memory);
     }
 
     /**
@@ -131,15 +134,15 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                         .withWritePath(writePath),
                                 EngineOptions.SERVER
                                         .database()
-                                        .withInitialMapBytes(MAP_BYTES)
-                                        .withAllocationStepBytes(GROWTH_BYTES)
+                                        .withInitialMapBytes(INITIAL_MAP_BYTES)
+                                        .withAllocationStepBytes(FILE_GROWTH_STEP_BYTES)
                                         .withPopulate(false),
                                 withSmallBuffer(EngineOptions.SERVER.backend()))
                         .forSharedHeap(
                                 SPILL_BYTES,
                                 historyReadLimit(),
-                                new Semaphore(MemoryPlan.ofProcess().restoreBytes()))
-                        .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
+                                new Semaphore(MemoryPlan.ofProcess().indexRebuildBytes()))
+                        .forMemory(MemoryPlan.ofProcess(), MemberCore::systemMemoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {
             allocators.put(
@@ -147,12 +150,12 @@ public final class KeyspaceEngines implements ReplicaEngines {
                     new QuotaAllocator(
                             memory.of(kind),
                             totalBytes(kind),
-                            task -> withReclaimer(it -> it.inASecond(task))));
+                            task -> withReclaimer(it -> it.runAfterOneSecond(task))));
         }
         overcommit =
                 new OvercommitPool(
-                        totalBytes(Kind.REQUESTS) / OVERCOMMIT_PARTS,
-                        task -> withReclaimer(it -> it.inASecond(task)));
+                        totalBytes(Kind.REQUESTS) / OVERCOMMIT_DIVISOR,
+                        task -> withReclaimer(it -> it.runAfterOneSecond(task)));
         disk =
                 new SharedDisk(
                         main.disk(),
@@ -197,7 +200,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
         for (Kind keyspacesOnly : List.of(Kind.SETTINGS, Kind.TOKENS, Kind.CALLS)) {
             shared -= mainMemory.of(keyspacesOnly).totalBytes();
         }
-        long most =
+        long bytesMax =
                 switch (kind) {
                     case SHARED, REQUESTS -> shared;
                     // The memory of leases cannot be taken back, so leases must leave room for the
@@ -205,33 +208,35 @@ public final class KeyspaceEngines implements ReplicaEngines {
                     case LEASES -> Math.min(shared / 2, shared - MemoryPlan.REQUEST_BYTES_MIN);
                     default -> Long.MAX_VALUE;
                 };
-        return Math.min(mainMemory.of(kind).totalBytes(), Math.max(1, most));
+        return Math.min(mainMemory.of(kind).totalBytes(), Math.max(1, bytesMax));
     }
 
     @Override
-    public OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts) {
-        StoreQuotas quotas = engine.opener().quotas();
+    public OvercommitPool.Account addReplica(
+            OpenedStorage engine, DataDir dir, RunningParts parts) {
+        StoreQuotas quotas = engine.backendOpener().quotas();
         BackendSlot backend = engine.backend();
         long clusterId = engine.membership().clusterId();
         allocators.forEach((kind, allocator) ->
                 allocator.add(quotas.of(kind), reclaimable(kind, quotas, clusterId)));
         OvercommitPool.Account account =
                 overcommit.open(() -> withReclaimer(it -> it.disconnect(clusterId, Kind.SHARED)));
-        SharedDisk.Quota files = disk.join(clusterId, dir, () -> backend.get().sizeBytes());
-        quotas.limitDisk(files);
+        SharedDisk.Quota diskQuota =
+                disk.addReplica(clusterId, dir, () -> backend.get().sizeBytes());
+        quotas.limitDisk(diskQuota);
         parts.onClose(
                 "share of the memory",
                 () -> {
                     account.close();
-                    files.close();
+                    diskQuota.close();
                     allocators.forEach((kind, allocator) -> allocator.remove(quotas.of(kind)));
                 });
         return account;
     }
 
     @Override
-    public boolean lacksRoom(long clusterId) {
-        return disk.keepsStopped(clusterId);
+    public boolean mustStayStoppedForDiskSpace(long clusterId) {
+        return disk.mustStayStopped(clusterId);
     }
 
     /**
@@ -265,19 +270,19 @@ public final class KeyspaceEngines implements ReplicaEngines {
     }
 
     /** Why this member cannot give each of so many keyspaces a usable guarantee; null if it can. */
-    public @Nullable String obstacle(int keyspaces) {
-        long most =
-                LEAST_BYTES.entrySet().stream()
+    public @Nullable String whyTooLittleMemoryFor(int keyspaceCount) {
+        long keyspacesMax =
+                GUARANTEE_BYTES_MIN.entrySet().stream()
                         .mapToLong(
                                 least -> allocator(least.getKey()).keyspacesMax(least.getValue()))
                         .min()
                         .orElseThrow();
-        if (keyspaces > most) {
+        if (keyspaceCount > keyspacesMax) {
             return "the member's memory is enough for %s keyspaces; delete one, or give the members more memory"
-                    .formatted(most);
+                    .formatted(keyspacesMax);
         }
         for (Kind kind : List.of(Kind.INDEX, Kind.LEASES, Kind.SETTINGS)) {
-            if (!allocator(kind).canGuarantee(keyspaces)) {
+            if (!allocator(kind).canGuarantee(keyspaceCount)) {
                 return "the stores have used up the memory for %s, so another keyspace would have none; make room in them, or give the members more memory"
                         .formatted(label(kind));
             }

@@ -12,9 +12,10 @@ import org.jspecify.annotations.Nullable;
  * Lends memory for watch messages that exceed their keyspace's budget. A message cannot be divided,
  * and the budget of one keyspace among many may never be large enough for it.
  *
- * <p>All loans of the process stay within a limit, but a loan that is the only one may have any
- * size. Keyspaces get loans in turn. While a keyspace waits, any keyspace that keeps a loan for
- * seconds has to give it back. So clients that never read delay the others, but cannot stop them.
+ * <p>The memory for one such message is a <em>loan</em>. All loans of the process together stay
+ * within a limit, but a single loan may exceed it if there is no other. Keyspaces get loans in
+ * turn. While a keyspace waits, any keyspace that keeps a loan for seconds has to give it back. So
+ * clients that never read delay the others, but cannot stop them.
  *
  * <p>Any thread may use it. Nothing here blocks, and no callback runs with the lock held.
  */
@@ -23,16 +24,16 @@ public final class OvercommitPool {
      * While keyspaces wait, a review runs each second. A loan is taken back after it has kept them
      * waiting for this many reviews.
      */
-    static final int DUE_REVIEWS = 3;
+    static final int REVIEWS_UNTIL_OVERDUE = 3;
 
     /**
      * A keyspace loses its place in the queue if it has not used its turn after this many reviews,
      * because it may no longer need a loan.
      */
-    static final int CLAIM_REVIEWS = 2;
+    static final int REVIEWS_UNTIL_TURN_EXPIRES = 2;
 
     private final long limitBytes;
-    private final Executor inASecond;
+    private final Executor afterOneSecond;
 
     // Guarded by this, like the fields of accounts and loans.
     private final SequencedSet<Account> queue = new LinkedHashSet<>();
@@ -40,18 +41,18 @@ public final class OvercommitPool {
     private long lentBytes;
     private boolean isReviewPlanned;
 
-    public OvercommitPool(long limitBytes, Executor inASecond) {
+    public OvercommitPool(long limitBytes, Executor afterOneSecond) {
         this.limitBytes = limitBytes;
-        this.inASecond = inASecond;
+        this.afterOneSecond = afterOneSecond;
     }
 
     /**
      * Adds a keyspace.
      *
-     * @param takeBack asks the keyspace to repay all of its loans soon
+     * @param requestRepayment asks the keyspace to repay all of its loans soon
      */
-    public Account open(Runnable takeBack) {
-        return new Account(takeBack);
+    public Account open(Runnable requestRepayment) {
+        return new Account(requestRepayment);
     }
 
     /** The memory for one message. */
@@ -80,7 +81,7 @@ public final class OvercommitPool {
 
     /** One keyspace's loans, and its place in the queue. */
     public final class Account {
-        private final Runnable takeBack;
+        private final Runnable requestRepayment;
         private final Set<Runnable> waiters = new LinkedHashSet<>();
         private long wantedBytes;
 
@@ -90,8 +91,8 @@ public final class OvercommitPool {
         private int reviewsSinceNotice;
         private boolean isClosed;
 
-        private Account(Runnable takeBack) {
-            this.takeBack = takeBack;
+        private Account(Runnable requestRepayment) {
+            this.requestRepayment = requestRepayment;
         }
 
         /**
@@ -164,7 +165,7 @@ public final class OvercommitPool {
      * schedules a review. Call this after each change.
      */
     private void notifyFirstInQueue() {
-        List<Runnable> told = List.of();
+        List<Runnable> waitersToRun = List.of();
         boolean needsReview;
         synchronized (this) {
             if (queue.isEmpty()) {
@@ -174,15 +175,15 @@ public final class OvercommitPool {
             if (!first.isNotified && fits(first.wantedBytes)) {
                 first.isNotified = true;
                 first.reviewsSinceNotice = 0;
-                told = List.copyOf(first.waiters);
+                waitersToRun = List.copyOf(first.waiters);
             }
             needsReview = !isReviewPlanned;
             isReviewPlanned = true;
         }
         if (needsReview) {
-            inASecond.execute(this::review);
+            afterOneSecond.execute(this::review);
         }
-        for (Runnable waiter : told) {
+        for (Runnable waiter : waitersToRun) {
             try {
                 waiter.run();
             } catch (RejectedExecutionException _) {
@@ -204,17 +205,19 @@ public final class OvercommitPool {
                 return;
             }
             Account first = queue.getFirst();
+            // The first keyspace is notified once its loan fits. Until then, the existing loans
+            // keep it waiting.
             if (!first.isNotified) {
                 for (Loan loan : loans) {
-                    if (++loan.reviews % DUE_REVIEWS == 0) {
+                    if (++loan.reviews % REVIEWS_UNTIL_OVERDUE == 0) {
                         overdue.add(loan.account);
                     }
                 }
-            } else if (++first.reviewsSinceNotice >= CLAIM_REVIEWS) {
+            } else if (++first.reviewsSinceNotice >= REVIEWS_UNTIL_TURN_EXPIRES) {
                 first.leaveQueue();
             }
         }
         notifyFirstInQueue();
-        overdue.forEach(account -> account.takeBack.run());
+        overdue.forEach(account -> account.requestRepayment.run());
     }
 }

@@ -15,15 +15,15 @@ import java.util.function.LongSupplier;
  * Divides one kind of memory between the main store and the keyspaces, by need.
  *
  * <p>Each store has a guaranteed part: the main store a sixteenth, and the keyspaces an eighth
- * together. The rest is the <em>common part</em>, of which a store may take seven eighths of what
- * the others leave. So a store that asks for more and more is stopped while there is still much
- * left for the next one. Several such stores end up with equal parts, as they free memory and ask
- * for it again.
+ * together. The rest is the <em>common part</em>. A store may take seven eighths of what the other
+ * stores leave free in it. So a store that asks for more and more is stopped while there is still
+ * much left for the next one. Several such stores end up with equal parts, as they free memory and
+ * ask for it again.
  *
- * <p>Some memory is held for long. So when a store is refused memory although it has less than an
- * equal share, no store may grow beyond such a share (the <em>ration</em>) for a minute. If that
- * does not help within a second, the keyspace that holds the most has to give its memory back, and
- * then the next.
+ * <p>A store may hold its memory for a long time, however. So if a store is refused memory although
+ * it has less than an equal share, memory is <em>rationed</em>: for a minute, no store may grow
+ * beyond an equal share. If that does not help within a second, the keyspace that holds the most
+ * has to give its memory back. A second later the next one follows, if necessary.
  *
  * <p>Any thread may use it. A store within its guarantee writes to no variable that other stores
  * read. Stores that grow at the same moment may exceed the total, by one operation each.
@@ -32,21 +32,21 @@ final class QuotaAllocator {
     static final int RATIONED_SECONDS = 60;
 
     // The total divided by these is guaranteed to the main store, and to all keyspaces together.
-    private static final int MAIN_PARTS = 16;
-    private static final int KEYSPACES_PARTS = 8;
+    private static final int MAIN_GUARANTEE_DIVISOR = 16;
+    private static final int KEYSPACES_GUARANTEE_DIVISOR = 8;
 
     /**
      * The keyspaces' part is divided into at least this many guarantees, so that the guarantee does
      * not fall with each of the first keyspaces.
      */
-    private static final int PLACES_MIN = 8;
+    private static final int GUARANTEES_MIN = 8;
 
-    /** A store must leave an eighth of the memory that the others have left. */
-    private static final int LEFT_PARTS = 8;
+    /** Of the memory that the other stores do not use, a store must keep an eighth free. */
+    private static final int HEADROOM_DIVISOR = 8;
 
     /**
      * A store's use is rounded up to a multiple of this, so that few operations change {@link
-     * #taken}.
+     * #totalCommonBytesUsed}.
      */
     private static final long STEP_BYTES = 16 << 10;
 
@@ -67,14 +67,14 @@ final class QuotaAllocator {
     /** The size of the common part. */
     private final long commonBytes;
 
-    private final Executor inASecond;
+    private final Executor afterOneSecond;
     private final Account mainAccount;
     private final Map<MemoryQuota, Account> keyspaces = new HashMap<>();
 
     /** What all stores use beyond their guarantees. */
-    private final AtomicLong taken = new AtomicLong();
+    private final AtomicLong totalCommonBytesUsed = new AtomicLong();
 
-    private final AtomicBoolean isReviewPlanned = new AtomicBoolean();
+    private final AtomicBoolean isReviewScheduled = new AtomicBoolean();
 
     private volatile long keyspaceGuaranteeBytes;
 
@@ -85,13 +85,17 @@ final class QuotaAllocator {
     private int rationSecondsLeft;
 
     /**
-     * @param totalBytes what all stores have while there are keyspaces; 0 for no limit
+     * @param totalBytes the limit for all stores together, which applies while there are keyspaces;
+     *     0 for no limit
      */
-    QuotaAllocator(MemoryQuota main, long totalBytes, Executor inASecond) {
+    QuotaAllocator(MemoryQuota main, long totalBytes, Executor afterOneSecond) {
         this.main = main;
         this.totalBytes = totalBytes;
-        this.commonBytes = totalBytes - totalBytes / MAIN_PARTS - totalBytes / KEYSPACES_PARTS;
-        this.inASecond = inASecond;
+        this.commonBytes =
+                totalBytes
+                        - totalBytes / MAIN_GUARANTEE_DIVISOR
+                        - totalBytes / KEYSPACES_GUARANTEE_DIVISOR;
+        this.afterOneSecond = afterOneSecond;
         this.mainAccount = new Account(main, /* isMain= */ true, Reclaimable.NONE);
     }
 
@@ -102,8 +106,8 @@ final class QuotaAllocator {
         Account account = new Account(keyspace, /* isMain= */ false, reclaimable);
         keyspaces.put(keyspace, account);
         updateGuarantees();
-        main.shareThrough(mainAccount);
-        keyspace.shareThrough(account);
+        main.setAllocation(mainAccount);
+        keyspace.setAllocation(account);
         mainAccount.refresh();
         account.refresh();
     }
@@ -117,33 +121,34 @@ final class QuotaAllocator {
         account.close();
         updateGuarantees();
         if (keyspaces.isEmpty()) {
-            main.shareThrough(null);
+            main.setAllocation(null);
         }
     }
 
     private void updateGuarantees() {
         long before = keyspaceGuaranteeBytes;
-        keyspaceGuaranteeBytes = guaranteeOf(keyspaces.size());
+        keyspaceGuaranteeBytes = guaranteePerKeyspace(keyspaces.size());
         if (before != keyspaceGuaranteeBytes) {
             keyspaces.values().forEach(Account::refresh);
         }
     }
 
-    private long guaranteeOf(int count) {
+    private long guaranteePerKeyspace(int keyspaceCount) {
         // Round the count up to a power of two, so that the guarantees seldom change.
-        int places = Math.max(PLACES_MIN, Integer.highestOneBit(2 * count - 1));
-        return totalBytes / KEYSPACES_PARTS / places;
+        int guarantees = Math.max(GUARANTEES_MIN, Integer.highestOneBit(2 * keyspaceCount - 1));
+        return totalBytes / KEYSPACES_GUARANTEE_DIVISOR / guarantees;
     }
 
     /**
      * Returns how many keyspaces can each be guaranteed {@code leastBytes}, but at least {@link
-     * #PLACES_MIN}.
+     * #GUARANTEES_MIN}.
      */
     long keyspacesMax(long leastBytes) {
         return totalBytes == 0
                 ? Long.MAX_VALUE
                 : Math.max(
-                        PLACES_MIN, Long.highestOneBit(totalBytes / KEYSPACES_PARTS / leastBytes));
+                        GUARANTEES_MIN,
+                        Long.highestOneBit(totalBytes / KEYSPACES_GUARANTEE_DIVISOR / leastBytes));
     }
 
     /**
@@ -151,18 +156,18 @@ final class QuotaAllocator {
      * present keyspaces keep what they hold, and the common part must have room for that.
      */
     synchronized boolean canGuarantee(int count) {
-        long bytes = guaranteeOf(count);
-        long beyond =
+        long newGuaranteeBytes = guaranteePerKeyspace(count);
+        long bytesBeyondGuarantees =
                 keyspaces.keySet().stream()
-                        .mapToLong(each -> Math.max(0, each.usedBytes() - bytes))
+                        .mapToLong(each -> Math.max(0, each.usedBytes() - newGuaranteeBytes))
                         .sum();
-        return bytes >= keyspaceGuaranteeBytes
-                || beyond + mainAccount.commonBytesUsed.get() <= commonBytes;
+        return newGuaranteeBytes >= keyspaceGuaranteeBytes
+                || bytesBeyondGuarantees + mainAccount.commonBytesUsed.get() <= commonBytes;
     }
 
-    private void planReview() {
-        if (!isReviewPlanned.get() && isReviewPlanned.compareAndSet(false, true)) {
-            inASecond.execute(() -> review().takeBack().run());
+    private void scheduleReview() {
+        if (!isReviewScheduled.get() && isReviewScheduled.compareAndSet(false, true)) {
+            afterOneSecond.execute(() -> review().takeBack().run());
         }
     }
 
@@ -171,39 +176,41 @@ final class QuotaAllocator {
      * runs each second while memory is short.
      */
     private synchronized Reclaimable review() {
-        isReviewPlanned.set(false);
+        isReviewScheduled.set(false);
         List<Account> all = new ArrayList<>(keyspaces.values());
         all.add(mainAccount);
-        long rivals =
-                all.stream().filter(each -> each.isShort || each.commonBytesUsed.get() > 0).count();
-        long equalBytes = allowedPartOf(commonBytes) / Math.max(1, rivals);
+        long competingStores =
+                all.stream()
+                        .filter(each -> each.hasShortage || each.commonBytesUsed.get() > 0)
+                        .count();
+        long equalShareBytes = withoutHeadroom(commonBytes) / Math.max(1, competingStores);
         boolean wasRationed = rationBytes != NO_RATION;
-        Reclaimable largest = wasRationed ? largestReclaimable(equalBytes) : Reclaimable.NONE;
-        boolean isUnfair = isOverrun();
+        Reclaimable largest = wasRationed ? largestReclaimable(equalShareBytes) : Reclaimable.NONE;
+        boolean needsRation = isFarOverTotal();
         for (Account each : all) {
-            boolean isDeprived = each.isShort && each.attainableBytes() < equalBytes;
-            isUnfair |= isDeprived;
+            boolean isDeprived = each.hasShortage && each.attainableBytes() < equalShareBytes;
+            needsRation |= isDeprived;
             // If this review begins the ration or takes memory back, keep the store marked, so that
             // the next review checks whether that was enough.
-            each.isShort = isDeprived && (!wasRationed || !largest.equals(Reclaimable.NONE));
+            each.hasShortage = isDeprived && (!wasRationed || !largest.equals(Reclaimable.NONE));
         }
-        if (isUnfair) {
-            rationBytes = equalBytes;
+        if (needsRation) {
+            rationBytes = equalShareBytes;
             rationSecondsLeft = RATIONED_SECONDS;
         } else if (--rationSecondsLeft <= 0) {
             rationBytes = NO_RATION;
             return Reclaimable.NONE;
         }
-        planReview();
-        return isUnfair ? largest : Reclaimable.NONE;
+        scheduleReview();
+        return needsRation ? largest : Reclaimable.NONE;
     }
 
     /**
      * Whether the stores hold far more than the total. That can happen because logins at other
      * members bring tokens that this member cannot refuse.
      */
-    private boolean isOverrun() {
-        return taken.get() > 2 * totalBytes;
+    private boolean isFarOverTotal() {
+        return totalCommonBytesUsed.get() > 2 * totalBytes;
     }
 
     /**
@@ -211,17 +218,17 @@ final class QuotaAllocator {
      * skips a keyspace that mostly holds leases: these cannot be taken back, so its clients would
      * be disconnected for nothing.
      */
-    private Reclaimable largestReclaimable(long equalBytes) {
+    private Reclaimable largestReclaimable(long equalShareBytes) {
         return keyspaces.values().stream()
-                .filter(each -> each.commonBytesUsed.get() - STEP_BYTES > equalBytes)
+                .filter(each -> each.commonBytesUsed.get() - STEP_BYTES > equalShareBytes)
                 .map(each -> each.reclaimable)
-                .filter(reclaimable -> reclaimable.bytes().getAsLong() > equalBytes / 2)
+                .filter(reclaimable -> reclaimable.bytes().getAsLong() > equalShareBytes / 2)
                 .max(Comparator.comparingLong(reclaimable -> reclaimable.bytes().getAsLong()))
                 .orElse(Reclaimable.NONE);
     }
 
-    private static long allowedPartOf(long leftBytes) {
-        return leftBytes - leftBytes / LEFT_PARTS;
+    private static long withoutHeadroom(long leftBytes) {
+        return leftBytes - leftBytes / HEADROOM_DIVISOR;
     }
 
     private final class Account implements MemoryQuota.Allocation {
@@ -229,11 +236,11 @@ final class QuotaAllocator {
         private final boolean isMain;
         private final Reclaimable reclaimable;
 
-        /** This store's part of {@link #taken}. */
+        /** This store's part of {@link #totalCommonBytesUsed}. */
         private final AtomicLong commonBytesUsed = new AtomicLong();
 
         /** Whether the store has reported a shortage that the next review must look at. */
-        private volatile boolean isShort;
+        private volatile boolean hasShortage;
 
         private volatile boolean isClosed;
 
@@ -244,7 +251,7 @@ final class QuotaAllocator {
         }
 
         private long guarantee() {
-            return isMain ? totalBytes / MAIN_PARTS : keyspaceGuaranteeBytes;
+            return isMain ? totalBytes / MAIN_GUARANTEE_DIVISOR : keyspaceGuaranteeBytes;
         }
 
         @Override
@@ -253,21 +260,23 @@ final class QuotaAllocator {
         }
 
         @Override
-        public long maxBytes() {
-            return guarantee() + allowedPartOf(commonBytes);
+        public long limitBytesIfAlone() {
+            return guarantee() + withoutHeadroom(commonBytes);
         }
 
         /** How much of the common part this store may have, given what the others use. */
         private long attainableBytes() {
-            return allowedPartOf(
+            return withoutHeadroom(
                     Math.clamp(
-                            commonBytes - (taken.get() - commonBytesUsed.get()), 0, commonBytes));
+                            commonBytes - (totalCommonBytesUsed.get() - commonBytesUsed.get()),
+                            0,
+                            commonBytes));
         }
 
         @Override
         public void reportShortage() {
-            isShort = true;
-            planReview();
+            hasShortage = true;
+            scheduleReview();
         }
 
         /**
@@ -276,15 +285,17 @@ final class QuotaAllocator {
          */
         @Override
         public void refresh() {
-            for (long excess = excess(); excess != commonBytesUsed.get(); excess = excess()) {
-                taken.addAndGet(excess - commonBytesUsed.getAndSet(excess));
-                if (isOverrun()) {
-                    planReview();
+            for (long excess = bytesBeyondGuarantee();
+                    excess != commonBytesUsed.get();
+                    excess = bytesBeyondGuarantee()) {
+                totalCommonBytesUsed.addAndGet(excess - commonBytesUsed.getAndSet(excess));
+                if (isFarOverTotal()) {
+                    scheduleReview();
                 }
             }
         }
 
-        private long excess() {
+        private long bytesBeyondGuarantee() {
             long bytes = isClosed ? 0 : quota.usedBytes() - guarantee();
             return bytes <= 0 ? 0 : Math.ceilDiv(bytes, STEP_BYTES) * STEP_BYTES;
         }

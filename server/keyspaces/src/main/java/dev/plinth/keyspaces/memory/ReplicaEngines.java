@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.state.storage.DataDir;
@@ -22,10 +22,10 @@ public interface ReplicaEngines {
      *
      * @return the account from which the replica borrows memory beyond its share
      */
-    OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts);
+    OvercommitPool.Account addReplica(OpenedStorage engine, DataDir dir, RunningParts parts);
 
     /**
      * Whether a keyspace's replica has stopped for lack of room on the disk, and must stay stopped.
      */
-    boolean lacksRoom(long clusterId);
+    boolean mustStayStoppedForDiskSpace(long clusterId);
 }

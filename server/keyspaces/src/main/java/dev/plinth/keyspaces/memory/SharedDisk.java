@@ -13,9 +13,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides the disk between the replicas of a member. It counts all files of each replica. It also
- * keeps the data that no quota limits from using up the {@link DiskReserve}: a replica's log, a
- * leader's snapshot, and the puts that other members have accepted. Any thread.
+ * Divides the disk between the replicas of a member, counting all files of each replica.
+ * Thread-safe.
+ *
+ * <p>The {@link DiskReserve} is disk space that should stay free, and the <em>spare room</em> is
+ * the free space beyond it. No quota limits a replica's log, a leader's snapshot, or the puts that
+ * other members have accepted. This class keeps them from using up the reserve.
  */
 final class SharedDisk {
     /** Room for a few of the largest entries. */
@@ -28,23 +31,23 @@ final class SharedDisk {
      * A log takes at most the spare room divided by this. The spare room shrinks as other logs
      * grow.
      */
-    private static final int SPARE_PARTS = 4;
+    private static final int LOG_SPARE_DIVISOR = 4;
 
     /** A snapshot that did not fit gets another try after this, since it may have shrunk. */
     static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    static final long MEASURE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    static final long MEASURE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Disk disk;
     private final long logBytesMin;
     private final Clock clock;
-    private final DiskReserve data;
+    private final DiskReserve dataReserve;
 
     /** Null without {@code --wal-dir}. */
-    private final @Nullable DiskReserve logs;
+    private final @Nullable DiskReserve logReserve;
 
     /** The keyspaces whose replicas have stopped for lack of room. */
-    private final Set<Long> stopped = ConcurrentHashMap.newKeySet();
+    private final Set<Long> stoppedClusterIds = ConcurrentHashMap.newKeySet();
 
     /**
      * @param walDir null if the logs are in the data directory
@@ -60,24 +63,24 @@ final class SharedDisk {
         this.disk = disk;
         this.logBytesMin = logBytesMin;
         this.clock = clock;
-        data = new DiskReserve(disk, dataDir, clock, log);
-        logs = walDir == null ? null : new DiskReserve(disk, walDir, clock, log);
+        dataReserve = new DiskReserve(disk, dataDir, clock, log);
+        logReserve = walDir == null ? null : new DiskReserve(disk, walDir, clock, log);
     }
 
-    Quota join(long clusterId, DataDir dir, LongSupplier databaseBytes) {
+    Quota addReplica(long clusterId, DataDir dir, LongSupplier databaseBytes) {
         return new Quota(clusterId, dir, databaseBytes);
     }
 
-    /** Whether a replica that has stopped for lack of room would only take more of it. */
-    boolean keepsStopped(long clusterId) {
-        if (stopped.contains(clusterId) && !data.isExhausted()) {
-            stopped.remove(clusterId);
+    /** Whether a replica has stopped for lack of disk space, and that space is still lacking. */
+    boolean mustStayStopped(long clusterId) {
+        if (stoppedClusterIds.contains(clusterId) && !dataReserve.isMostlyUsed()) {
+            stoppedClusterIds.remove(clusterId);
         }
-        return stopped.contains(clusterId);
+        return stoppedClusterIds.contains(clusterId);
     }
 
-    /** A leader's snapshot of which so many bytes had arrived when it touched the reserve. */
-    private record Refusal(long index, long bytes, long nanos) {}
+    /** A leader's snapshot whose transfer was aborted, because it began to use the reserve. */
+    private record RefusedSnapshot(long index, long receivedBytes, long refusedAtNanos) {}
 
     /** The share of one replica, until it is closed. */
     final class Quota implements DiskQuota, AutoCloseable {
@@ -87,93 +90,109 @@ final class SharedDisk {
         private final LongSupplier dataBytes;
         private final LongSupplier logBytes;
 
-        /** The data directory without the pages of the database, whose size is always known. */
+        /**
+         * The size of the replica's data directory, minus {@link #databaseBytes}, which needs no
+         * measuring.
+         */
         private volatile long otherBytes;
 
+        /** The size of the log if it is outside the replica's data directory; otherwise 0. */
         private volatile long separateLogBytes;
-        private volatile long measuredNanos;
-        private volatile @Nullable Refusal refused;
 
-        /** The least size of the database since the disk was last seen with room. */
-        private long allowedBytes;
+        private volatile long measuredAtNanos;
+        private volatile @Nullable RefusedSnapshot refused;
+
+        /**
+         * The smallest size of the database since the disk last had room. Growth is measured from
+         * it.
+         */
+        private long baselineBytes;
 
         private Quota(long clusterId, DataDir dir, LongSupplier databaseBytes) {
             this.clusterId = clusterId;
             this.dir = dir;
             this.databaseBytes = databaseBytes;
-            this.allowedBytes = databaseBytes.getAsLong();
+            this.baselineBytes = databaseBytes.getAsLong();
             this.dataBytes = () -> databaseBytes.getAsLong() + otherBytes;
             this.logBytes = () -> separateLogBytes;
-            this.measuredNanos = clock.monotonicNanos();
-            data.add(dataBytes);
-            if (logs != null) {
-                logs.add(logBytes);
+            this.measuredAtNanos = clock.monotonicNanos();
+            dataReserve.add(dataBytes);
+            if (logReserve != null) {
+                logReserve.add(logBytes);
             }
         }
 
         @Override
         public boolean mayGrow() {
-            return data.mayGrow(dataBytes) && (logs == null || logs.mayGrow(logBytes));
+            return dataReserve.mayGrow(dataBytes)
+                    && (logReserve == null || logReserve.mayGrow(logBytes));
         }
 
         @Override
         public long logBytesMax(long quotaBytes) {
-            long bytes = (logs == null ? data : logs).spareBytes() / SPARE_PARTS;
+            long bytes =
+                    (logReserve == null ? dataReserve : logReserve).spareBytes()
+                            / LOG_SPARE_DIVISOR;
             return Math.max(logBytesMin, quotaBytes < 0 ? bytes : Math.min(bytes, quotaBytes / 2));
         }
 
         @Override
-        public boolean mayReceive(long snapshotIndex, long bytes) {
+        public boolean mayReceiveSnapshot(long snapshotIndex, long receivedBytes) {
             long now = clock.monotonicNanos();
-            Refusal last = refused;
-            // The leader tries again at once. Each try would write the disk full up to the
-            // reserve, where the other keyspaces refuse puts.
-            if (bytes == 0
+            RefusedSnapshot last = refused;
+            // Refuse a retry at its start if it still cannot fit. The leader retries at once, and
+            // each attempt would fill the disk up to the reserve, which makes the other keyspaces
+            // refuse puts.
+            if (receivedBytes == 0
                     && last != null
-                    && now - last.nanos() < RETRY_NANOS
-                    && data.spareBytes() < last.bytes()) {
+                    && now - last.refusedAtNanos() < RETRY_NANOS
+                    && dataReserve.spareBytes() < last.receivedBytes()) {
                 return false;
             }
-            boolean hasRoom = bytes < SLACK_BYTES || data.spareBytes() >= 0;
+            boolean hasRoom = receivedBytes < SLACK_BYTES || dataReserve.spareBytes() >= 0;
             if (!hasRoom) {
-                refused = new Refusal(snapshotIndex, bytes, now);
+                refused = new RefusedSnapshot(snapshotIndex, receivedBytes, now);
             }
             return hasRoom;
         }
 
         @Override
-        public boolean lacksSnapshot(long appliedIndex) {
-            Refusal last = refused;
+        public boolean isBehindRefusedSnapshot(long appliedIndex) {
+            RefusedSnapshot last = refused;
             return last != null && appliedIndex < last.index();
         }
 
         @Override
         public boolean mustStop() {
-            // The sizes now decide who may grow. Puts and probes must not wait for the files.
-            boolean isShort = data.spareBytes() < 0 || (logs != null && logs.spareBytes() < 0);
-            if (isShort && clock.monotonicNanos() - measuredNanos >= MEASURE_NANOS) {
+            // While space is short, the replicas' sizes decide which may grow, so they must be
+            // current. They are measured here, so that puts and probes need not wait for the disk.
+            boolean isShort =
+                    dataReserve.spareBytes() < 0
+                            || (logReserve != null && logReserve.spareBytes() < 0);
+            if (isShort && clock.monotonicNanos() - measuredAtNanos >= MEASURE_INTERVAL_NANOS) {
                 measure();
             }
             // Puts that reuse free pages take no room, so only growth counts.
             long bytes = databaseBytes.getAsLong();
-            allowedBytes = data.isExhausted() ? Math.min(allowedBytes, bytes) : bytes;
-            return bytes - allowedBytes > SLACK_BYTES;
+            baselineBytes = dataReserve.isMostlyUsed() ? Math.min(baselineBytes, bytes) : bytes;
+            return bytes - baselineBytes > SLACK_BYTES;
         }
 
         @Override
         public boolean isCritical() {
-            return data.isCritical();
+            return dataReserve.isCritical();
         }
 
         @Override
         public void keepStopped() {
-            stopped.add(clusterId);
+            stoppedClusterIds.add(clusterId);
         }
 
         @Override
         public void measure() {
-            measuredNanos = clock.monotonicNanos();
-            // The file grows ahead of its pages, and keeps what it has grown before a crash.
+            measuredAtNanos = clock.monotonicNanos();
+            // The database file can be larger than its pages, because it grows in advance and keeps
+            // that size after a crash. The excess counts in otherBytes.
             long pageBytes =
                     Math.min(FolderSize.of(disk, dir.database()), databaseBytes.getAsLong());
             otherBytes = Math.max(0, FolderSize.of(disk, dir.root()) - pageBytes);
@@ -188,9 +207,9 @@ final class SharedDisk {
 
         @Override
         public void close() {
-            data.remove(dataBytes);
-            if (logs != null) {
-                logs.remove(logBytes);
+            dataReserve.remove(dataBytes);
+            if (logReserve != null) {
+                logReserve.remove(logBytes);
             }
         }
     }

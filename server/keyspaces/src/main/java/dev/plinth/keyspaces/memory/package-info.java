@@ -1,4 +1,7 @@
-/** Keeps the engines of replicas small, and divides the memory and the disk between all stores. */
+/**
+ * Limits the memory that the keyspaces' replicas use for their storage, and divides the member's
+ * memory and disk between all stores.
+ */
 @NullMarked
 package dev.plinth.keyspaces.memory;
 

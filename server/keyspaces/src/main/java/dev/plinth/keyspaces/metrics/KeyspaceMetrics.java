@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
-import dev.plinth.keyspaces.metrics.Reading.Store;
+import dev.plinth.keyspaces.metrics.KeyspaceSample.StoreFigures;
 import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Labeled;
@@ -28,13 +28,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * Adds the series about keyspaces to the member's own metrics. The totals cover all keyspaces. At
  * most {@link #SHOWN_MAX} keyspaces have series of their own: first those in trouble, then those
- * near their quota, and then the rest, each by name. Any thread may use it.
+ * near their quota, and then the rest. Each of these groups is sorted by name. Any thread may use
+ * this class.
+ *
+ * <p>A <em>reading</em> is one keyspace's state at one moment. An <em>obstacle</em> is a reason why
+ * a keyspace refuses valid calls.
  */
 public final class KeyspaceMetrics {
     public static final int SHOWN_MAX = 100;
 
     /** How long readings are reused, because one scrape asks for them many times. */
-    private static final long READINGS_NANOS = 100_000_000L;
+    private static final long READINGS_TTL_NANOS = 100_000_000L;
 
     private static final Pattern KEYSPACE_LABEL = Pattern.compile("[{,]keyspace=\"[^\"]");
 
@@ -42,10 +46,10 @@ public final class KeyspaceMetrics {
     private final LongToIntFunction connections;
     private final KeyspaceObstacles obstacles;
     private final Clock clock;
-    private volatile @Nullable Labeled<Counter> refusals;
-    private volatile boolean hasChanged = true;
-    private List<Reading> readings = List.of();
-    private long readNanos;
+    private volatile @Nullable Labeled<Counter> refusedConnections;
+    private volatile boolean areReadingsStale = true;
+    private List<KeyspaceSample> readings = List.of();
+    private long lastReadNanos;
 
     /**
      * @param connections returns the number of open connections for a keyspace's cluster ID
@@ -64,8 +68,8 @@ public final class KeyspaceMetrics {
     /**
      * Registers the series.
      *
-     * @param reasons all reasons that {@link #refused} may be called with, so that each has a
-     *     series from the start
+     * @param reasons all reasons that {@link #countRefusedConnection} may be called with, so that
+     *     each has a series from the start
      */
     public void register(Metrics metrics, List<String> reasons) {
         Labeled<Counter> refused =
@@ -74,29 +78,36 @@ public final class KeyspaceMetrics {
                         "Client connections that no store has served.",
                         "reason");
         reasons.forEach(refused::with);
-        refusals = refused;
+        refusedConnections = refused;
         metrics.gauges(
                 "plinth_keyspace_states",
                 "Keyspaces that are creating, active, missing after a restore of the main store, or deleted with their files kept.",
                 "state",
-                this::states);
+                this::countByState);
         metrics.gauges(
                 "plinth_keyspace_replicas",
                 "Active keyspaces that are, on this member, serving, leading, down, leaderless, alarmed, refusing, near-quota or port-closed.",
                 "condition",
-                this::conditions);
+                this::countByCondition);
         registerPerKeyspace(metrics);
     }
 
-    /** Lets the main store's probes and status count the keyspaces. */
-    public void countFor(OtherStores others) {
-        others.countWith(
+    /**
+     * Tells the main store's health checks and status how many keyspaces exist, and how many of
+     * them refuse calls.
+     */
+    public void provideCountsTo(OtherStores others) {
+        others.setCountSuppliers(
                 () ->
                         (int)
                                 keyspaces.catalog().keyspaces().stream()
                                         .filter(each -> each.state() != State.DELETED)
                                         .count(),
-                () -> (int) readings().stream().filter(each -> !each.reasons().isEmpty()).count());
+                () ->
+                        (int)
+                                readings().stream()
+                                        .filter(each -> !each.refusalReasons().isEmpty())
+                                        .count());
     }
 
     private void registerPerKeyspace(Metrics metrics) {
@@ -124,40 +135,40 @@ public final class KeyspaceMetrics {
                 "plinth_keyspace_revision",
                 "The current revision of the keyspace.",
                 "keyspace",
-                perServingKeyspace(Store::revision));
+                perServingKeyspace(StoreFigures::revision));
         metrics.gauges(
                 "plinth_keyspace_db_size_bytes",
                 "Size of the keyspace's database file.",
                 "keyspace",
-                perServingKeyspace(Store::sizeBytes));
+                perServingKeyspace(StoreFigures::sizeBytes));
         metrics.gauges(
                 "plinth_keyspace_quota_bytes",
                 "Quota for the keyspace's database file.",
                 "keyspace",
-                perServingKeyspace(Store::quotaBytes));
+                perServingKeyspace(StoreFigures::quotaBytes));
         metrics.gauges(
                 "plinth_keyspace_disk_bytes",
                 "Size of all files of the keyspace on this member, with its log.",
                 "keyspace",
-                perServingKeyspace(Store::diskBytes));
+                perServingKeyspace(StoreFigures::diskBytes));
         metrics.gauges(
                 "plinth_keyspace_refusals",
                 "Requests of the keyspace that were rejected or delayed for lack of memory, or rejected by the quota of a prefix.",
                 "keyspace",
-                perServingKeyspace(Store::refusedCalls));
+                perServingKeyspace(StoreFigures::refusedCalls));
         metrics.gauges(
                 "plinth_keyspace_refusing",
                 "1 for each reason why the keyspace refuses valid calls on this member. It has no series otherwise.",
                 List.of("keyspace", "reason"),
-                this::reasons);
+                this::refusalReasonSeries);
     }
 
-    private Map<List<String>, Double> reasons() {
+    private Map<List<String>, Double> refusalReasonSeries() {
         Map<List<String>, Double> values = new HashMap<>();
         readings().stream()
                 .limit(SHOWN_MAX)
                 .forEach(each ->
-                        each.reasons()
+                        each.refusalReasons()
                                 .forEach(reason -> values.put(List.of(each.name(), reason), 1.0)));
         return values;
     }
@@ -166,26 +177,25 @@ public final class KeyspaceMetrics {
      * Returns the text of the member's {@code /metrics} without the series that name a keyspace or
      * one of its users.
      */
-    public static String withoutNames(String page) {
+    public static String withoutPerKeyspaceSeries(String page) {
         return page.lines()
                 .filter(line -> !KEYSPACE_LABEL.matcher(line).find())
                 .collect(Collectors.joining("\n", "", "\n"));
     }
 
-    /** Counts a refused connection. */
-    public void refused(String reason) {
-        Labeled<Counter> counters = refusals;
+    public void countRefusedConnection(String reason) {
+        Labeled<Counter> counters = refusedConnections;
         if (counters != null) {
             counters.with(reason).increment();
         }
     }
 
     /** Makes the next scrape take new readings. This does not block. */
-    public void changed() {
-        hasChanged = true;
+    public void invalidateReadings() {
+        areReadingsStale = true;
     }
 
-    private Map<String, Double> states() {
+    private Map<String, Double> countByState() {
         Map<String, Double> counts = new HashMap<>();
         counts.put(Keyspace.MISSING, 0.0);
         for (State state : State.values()) {
@@ -203,8 +213,8 @@ public final class KeyspaceMetrics {
         return counts;
     }
 
-    private Map<String, Double> conditions() {
-        List<Reading> all = readings();
+    private Map<String, Double> countByCondition() {
+        List<KeyspaceSample> all = readings();
         double serving = countServing(all, _ -> true);
         return Map.of(
                 "serving",
@@ -212,20 +222,21 @@ public final class KeyspaceMetrics {
                 "down",
                 all.size() - serving,
                 "leading",
-                countServing(all, Store::isLeader),
+                countServing(all, StoreFigures::isLeader),
                 "leaderless",
                 countServing(all, store -> !store.hasLeader()),
                 "alarmed",
-                countServing(all, Store::hasAlarm),
+                countServing(all, StoreFigures::hasAlarm),
                 "refusing",
-                (double) all.stream().filter(each -> !each.reasons().isEmpty()).count(),
+                (double) all.stream().filter(each -> !each.refusalReasons().isEmpty()).count(),
                 "near-quota",
-                countServing(all, Store::isNearQuota),
+                countServing(all, StoreFigures::isNearQuota),
                 "port-closed",
-                (double) all.stream().filter(Reading::isPortClosed).count());
+                (double) all.stream().filter(KeyspaceSample::isPortClosed).count());
     }
 
-    private static double countServing(List<Reading> all, Predicate<Store> condition) {
+    private static double countServing(
+            List<KeyspaceSample> all, Predicate<StoreFigures> condition) {
         return (double)
                 all.stream()
                         .filter(each -> each.store() != null && condition.test(each.store()))
@@ -236,7 +247,7 @@ public final class KeyspaceMetrics {
         return isSet ? 1 : 0;
     }
 
-    private Supplier<Map<String, Double>> perServingKeyspace(ToLongFunction<Store> value) {
+    private Supplier<Map<String, Double>> perServingKeyspace(ToLongFunction<StoreFigures> value) {
         return perKeyspace(each -> each.store() == null ? null : value.applyAsLong(each.store()));
     }
 
@@ -244,11 +255,12 @@ public final class KeyspaceMetrics {
      * Returns a gauge's values by keyspace name, for the first {@link #SHOWN_MAX} keyspaces. A null
      * value gives no series.
      */
-    private Supplier<Map<String, Double>> perKeyspace(Function<Reading, @Nullable Long> value) {
+    private Supplier<Map<String, Double>> perKeyspace(
+            Function<KeyspaceSample, @Nullable Long> value) {
         return () -> {
-            List<Reading> all = readings();
+            List<KeyspaceSample> all = readings();
             Map<String, Double> values = new HashMap<>();
-            for (Reading each : all.subList(0, Math.min(all.size(), SHOWN_MAX))) {
+            for (KeyspaceSample each : all.subList(0, Math.min(all.size(), SHOWN_MAX))) {
                 Long number = value.apply(each);
                 if (number != null) {
                     values.put(each.name(), number.doubleValue());
@@ -258,35 +270,35 @@ public final class KeyspaceMetrics {
         };
     }
 
-    private synchronized List<Reading> readings() {
+    private synchronized List<KeyspaceSample> readings() {
         long now = clock.monotonicNanos();
-        if (hasChanged || now - readNanos > READINGS_NANOS) {
-            hasChanged = false;
-            readNanos = now;
+        if (areReadingsStale || now - lastReadNanos > READINGS_TTL_NANOS) {
+            areReadingsStale = false;
+            lastReadNanos = now;
             readings =
                     keyspaces.catalog().keyspaces().stream()
                             .filter(each -> each.state() == State.ACTIVE)
                             .map(this::read)
                             .sorted(
-                                    Comparator.comparingInt(Reading::urgency)
-                                            .thenComparing(Reading::name))
+                                    Comparator.comparingInt(KeyspaceSample::sortRank)
+                                            .thenComparing(KeyspaceSample::name))
                             .toList();
         }
         return readings;
     }
 
-    private Reading read(Keyspace keyspace) {
-        Store store = Store.of(keyspaces, keyspace.clusterId());
+    private KeyspaceSample read(Keyspace keyspace) {
+        StoreFigures store = StoreFigures.of(keyspaces, keyspace.clusterId());
         List<String> reasons = new ArrayList<>();
         obstacles
                 .atFrontend(keyspace.clusterId(), keyspace.address())
-                .forEach(found -> reasons.add(found.reason()));
+                .forEach(found -> reasons.add(found.metricLabel()));
         if (store == null) {
             reasons.add(keyspace.isMissing() ? Keyspace.MISSING : "not-running");
         } else {
-            store.obstacles().forEach(found -> reasons.add(found.reason()));
+            store.obstacles().forEach(found -> reasons.add(found.metricLabel()));
         }
-        return new Reading(
+        return new KeyspaceSample(
                 keyspace.name(), connections.applyAsInt(keyspace.clusterId()), reasons, store);
     }
 }

@@ -19,10 +19,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Offers each path of the metrics port for one keyspace, as in {@code /keyspaces/NAME/metrics}. The
- * port is the operator's, so the certificates of tenants get nothing there.
+ * Serves the paths of the metrics port for each keyspace, as in {@code /keyspaces/NAME/metrics}.
+ * The port is for the operator, so it refuses the certificates of <i>tenants</i>, the clients of
+ * keyspaces.
  */
-public final class KeyspacePages implements MetricsHttp.Screen {
+public final class KeyspacePages implements MetricsHttp.Interceptor {
     public static final String PREFIX = "/keyspaces/";
 
     /**
@@ -85,13 +86,13 @@ public final class KeyspacePages implements MetricsHttp.Screen {
         String trouble = "this keyspace does not run on this member";
         // The replica's own health checks cannot see what keeps clients from reaching it, such as a
         // closed port.
-        List<KeyspaceObstacles.Found> frontendObstacles =
+        List<KeyspaceObstacles.FoundObstacle> frontendObstacles =
                 route == HttpRoute.HEALTH || route == HttpRoute.READYZ
                         ? obstacles.atFrontend(keyspace.clusterId(), keyspace.address())
                         : List.of();
         if (!frontendObstacles.isEmpty()) {
             trouble = frontendObstacles.getFirst().text();
-        } else if (replica != null && replica.end() == null) {
+        } else if (replica != null && replica.stopReason() == null) {
             try {
                 return endpoints
                         .of(replica)

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.policy;
 
 import dev.plinth.keyspaces.memory.OvercommitPool;
-import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.context.ServiceLimits;
@@ -29,8 +29,9 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
     }
 
     /**
-     * Returns false, so that a replica which has not published its name in its group is not taken
-     * for one that has never started. A replica gets its vote only after it has caught up.
+     * Returns false, because a replica may have keys without having published its name. So a voter
+     * without a name must not be taken for an empty one: a replica gets its vote only after it has
+     * caught up.
      */
     @Override
     public boolean publishesNames() {
@@ -44,22 +45,23 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
 
     @Override
     public JwtTokens scope(JwtTokens tokens) {
-        return tokens.onlyFor(clusterId);
+        return tokens.forKeyspace(clusterId);
     }
 
     /**
      * Turns the warnings about flags into debug lines, because the member has logged them already.
      */
     @Override
-    public Log flagWarnings(Log log) {
+    public Log flagWarningLog(Log log) {
         return log.scoped("keyspace-id", Long.toHexString(clusterId), _ -> true);
     }
 
     @Override
     public ClientPolicy newClientPolicy(
-            Engine engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
-        // Count all unread messages as this keyspace's use, so that they can be taken back.
-        memory.showWholeBacklog();
+            OpenedStorage engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
+        // Count all messages that clients have not read as this keyspace's memory, so that other
+        // stores can reclaim it when they run short.
+        memory.countWholeBacklog();
         return new TenantPolicy(
                 auth, engine.alarms(), engine.store().quotas(), memory, limits, overcommit);
     }

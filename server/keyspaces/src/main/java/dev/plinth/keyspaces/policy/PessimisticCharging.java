@@ -16,20 +16,23 @@ import java.util.List;
  * its values between the estimate and the write.
  *
  * <p>A <i>kept value</i> is the stored value that a put with {@code ignore_value} copies. Each is
- * charged as if its key-value pair had the size {@code pairBytes}.
+ * charged as if its key-value pair had the largest possible size, {@code pairBytesMax}.
  */
 final class PessimisticCharging implements ResponseCharging {
-    /** A response may exceed its reservation by this much, which the charge for its call covers. */
+    /**
+     * A response may exceed its reservation by this much, because the charge for the call itself
+     * covers that.
+     */
     private static final int UNRESERVED_BYTES = 4 << 10;
 
     private final MemoryBudget memory;
-    private final int pairBytes;
+    private final int pairBytesMax;
     private final long bytesPerKeptValue;
 
-    PessimisticCharging(MemoryBudget memory, int pairBytes) {
+    PessimisticCharging(MemoryBudget memory, int pairBytesMax) {
         this.memory = memory;
-        this.pairBytes = pairBytes;
-        this.bytesPerKeptValue = (long) KEPT_COPIES * pairBytes;
+        this.pairBytesMax = pairBytesMax;
+        this.bytesPerKeptValue = (long) KEPT_COPIES * pairBytesMax;
     }
 
     /**
@@ -43,8 +46,8 @@ final class PessimisticCharging implements ResponseCharging {
 
     /**
      * Makes the member apply all committed entries before it estimates a range delete, because a
-     * member that is behind does not know all keys that the delete will find. Their tombstones
-     * could take more than the heap that all keyspaces share.
+     * member that is behind does not know all keys that the delete will find. The tombstones of
+     * those keys could take more than the heap that all keyspaces share.
      */
     @Override
     public boolean mustCatchUp(MessageLite write) {
@@ -71,14 +74,18 @@ final class PessimisticCharging implements ResponseCharging {
         return false;
     }
 
+    /**
+     * The estimate leaves out this much of each kept value, because {@link #keptValueBytes}
+     * includes it.
+     */
     @Override
     public int prepaidBytes() {
-        return pairBytes;
+        return pairBytesMax;
     }
 
     @Override
-    public long keptBytes(MessageLite write) {
-        return ResponseCharging.keptValues(write) * bytesPerKeptValue;
+    public long keptValueBytes(MessageLite write) {
+        return ResponseCharging.countKeptValues(write) * bytesPerKeptValue;
     }
 
     @Override
@@ -88,7 +95,7 @@ final class PessimisticCharging implements ResponseCharging {
         long keptValues = keptBytes / bytesPerKeptValue;
         // Beside many busy keyspaces, this keyspace's budget may be too small even for one value. A
         // single value may therefore exceed it.
-        if (keptValues == 1 && keptBytes > memory.largestBytes() && call.tryOvercommit(bytes)) {
+        if (keptValues == 1 && keptBytes > memory.callBytesMax() && call.tryOvercommit(bytes)) {
             return true;
         }
         if (keptValues > 0) {
@@ -109,11 +116,11 @@ final class PessimisticCharging implements ResponseCharging {
 
     /**
      * Charges what a response needs beyond its reservation, and returns whether that has succeeded.
-     * The excess must be charged, because a tenant could get a few more key-value pairs in each of
-     * thousands of calls at once.
+     * Even a small excess must be charged, because it adds up if a tenant makes thousands of calls
+     * at once.
      */
     @Override
-    public boolean mayReturn(Memory call, long bytes) {
+    public boolean mayBuildResponse(Memory call, long bytes) {
         return call.tryOvercommit(bytes - UNRESERVED_BYTES);
     }
 }

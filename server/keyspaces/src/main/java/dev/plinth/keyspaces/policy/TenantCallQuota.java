@@ -11,16 +11,16 @@ import java.util.concurrent.atomic.AtomicLong;
  * connection, so without this quota a few connections could fill the heap. Any thread may use it.
  */
 final class TenantCallQuota implements CallQuota {
-    /** The quota divided by this is kept for the <i>exempt</i> calls, which renew leases. */
-    private static final int LEASE_RENEWAL_PARTS = 8;
+    /** An eighth of the quota is kept for the <i>exempt</i> calls, which renew leases. */
+    private static final int RESERVE_DIVISOR = 8;
 
     private final AtomicLong usedBytes = new AtomicLong();
     private final MemoryQuota quota;
-    private final ReservedCapacity spare;
+    private final ReservedCapacity reservedCapacity;
 
     TenantCallQuota(MemoryQuota quota) {
-        this.quota = quota.withUsage(usedBytes::get);
-        this.spare = new ReservedCapacity(() -> quota.limitBytes() / LEASE_RENEWAL_PARTS);
+        this.quota = quota.setUsageSource(usedBytes::get);
+        this.reservedCapacity = new ReservedCapacity(() -> quota.limitBytes() / RESERVE_DIVISOR);
     }
 
     @Override
@@ -29,22 +29,23 @@ final class TenantCallQuota implements CallQuota {
     }
 
     /**
-     * Returns the capacity for health checks and compactions that find the quota full. It comes on
-     * top of the quota, because streams of lease renewals may fill the quota permanently.
+     * Returns the capacity for health checks and compactions that find the quota full. It is
+     * another eighth, on top of the quota, because streams of lease renewals may fill the quota
+     * permanently.
      */
     @Override
     public ReservedCapacity reservedCapacity() {
-        return spare;
+        return reservedCapacity;
     }
 
     @Override
-    public boolean isFull(long bytes) {
+    public boolean wouldRefuse(long bytes) {
         return usedBytes.get() + bytes > bytesMax(/* isExempt= */ false);
     }
 
     private long bytesMax(boolean isExempt) {
         long all = quota.limitBytes();
-        return isExempt ? all : all - all / LEASE_RENEWAL_PARTS;
+        return isExempt ? all : all - all / RESERVE_DIVISOR;
     }
 
     @Override

@@ -30,24 +30,24 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class TenantPolicy implements ClientPolicy {
     /** A transaction may always have this many compares and operations over ranges of keys. */
-    private static final int TXN_RANGES = 1024;
+    private static final int TXN_RANGES_ALWAYS_ALLOWED = 1024;
 
     /**
      * A JSON request may always have this many values, which leaves room for nested transactions.
      */
-    private static final long VALUES_BASE = 1 << 16;
+    private static final long JSON_VALUES_BASE = 1 << 16;
 
     /**
      * The further JSON values for each operation that a transaction may have. A compare and two
      * operations have about 40 values if they spell out every field.
      */
-    private static final long VALUES_PER_OPERATION = 64;
+    private static final long JSON_VALUES_PER_OPERATION = 64;
 
     /**
-     * One keyspace gets at most the memory for settings divided by this. That memory is never freed
-     * by itself, so a few keyspaces must not get all of it.
+     * One keyspace gets at most an eighth of the memory for settings. That memory is never freed by
+     * itself, so a few keyspaces must not get all of it.
      */
-    private static final int SETTINGS_PARTS = 8;
+    private static final int SETTINGS_DIVISOR = 8;
 
     /**
      * The charge for an alarm. It is more than its size, because each write and each status goes
@@ -59,13 +59,13 @@ public final class TenantPolicy implements ClientPolicy {
      * While its prefix quotas take at most this much memory, a keyspace accepts puts even if its
      * settings are full.
      */
-    private static final long QUOTA_BYTES_FREE = 64 << 10;
+    private static final long PREFIX_QUOTA_BYTES_TOLERATED = 64 << 10;
 
     private final AuthStore auth;
     private final NamespaceQuotas prefixQuotas;
-    private final MemoryQuota settings;
-    private final MemoryQuota tokens;
-    private final TenantCallQuota calls;
+    private final MemoryQuota settingsQuota;
+    private final MemoryQuota tokensQuota;
+    private final TenantCallQuota callQuota;
     private final MemoryBudget memory;
     private final int txnOperationsMax;
     private final OvercommitPool.Account overcommit;
@@ -88,15 +88,15 @@ public final class TenantPolicy implements ClientPolicy {
         this.overcommit = overcommit;
         StoreQuotas quotas = memory.quotas();
         AtomicLong reserved = reservedBytes;
-        settings =
+        settingsQuota =
                 quotas.of(Kind.SETTINGS)
-                        .withUsage(() ->
+                        .setUsageSource(() ->
                                 reserved.get()
                                         + auth.heapBytes()
                                         + ALARM_BYTES * alarms.active().size()
                                         + prefixQuotas.heapBytes());
-        tokens = quotas.of(Kind.TOKENS).withUsage(auth.tokens()::heapBytes);
-        calls = new TenantCallQuota(quotas.of(Kind.CALLS));
+        tokensQuota = quotas.of(Kind.TOKENS).setUsageSource(auth.tokens()::heapBytes);
+        callQuota = new TenantCallQuota(quotas.of(Kind.CALLS));
     }
 
     /**
@@ -107,14 +107,14 @@ public final class TenantPolicy implements ClientPolicy {
     }
 
     /**
-     * Limits the compares and operations over ranges of keys. Each may visit all keys, nesting
-     * allows 100,000 of them, and no member can stop applying an entry. A transaction without
-     * nesting always passes.
+     * Limits the compares and operations over ranges of keys. Each of them may visit all keys, and
+     * nested transactions allow 100,000 of them. A member cannot abort an entry once it is applying
+     * it. A transaction without nesting always passes.
      */
     @Override
     public void checkTxn(TxnRequest txn) throws RefusedException {
         // Without nesting, the compares and each of the two branches may have txnOperationsMax.
-        long allowed = Math.max(TXN_RANGES, 3L * txnOperationsMax);
+        long allowed = Math.max(TXN_RANGES_ALWAYS_ALLOWED, 3L * txnOperationsMax);
         int ranges = TxnRanges.count(txn);
         if (ranges > allowed) {
             throw RefusedException.of(
@@ -130,7 +130,7 @@ public final class TenantPolicy implements ClientPolicy {
 
     @Override
     public long jsonValuesMax() {
-        return VALUES_BASE + VALUES_PER_OPERATION * txnOperationsMax;
+        return JSON_VALUES_BASE + JSON_VALUES_PER_OPERATION * txnOperationsMax;
     }
 
     @Override
@@ -139,8 +139,8 @@ public final class TenantPolicy implements ClientPolicy {
     }
 
     @Override
-    public CallQuota calls() {
-        return calls;
+    public CallQuota callQuota() {
+        return callQuota;
     }
 
     @Override
@@ -170,7 +170,7 @@ public final class TenantPolicy implements ClientPolicy {
         }
         reservedBytes.addAndGet(bytes);
         pendingChanges++;
-        settings.refresh();
+        settingsQuota.refresh();
         return () -> release(bytes);
     }
 
@@ -182,22 +182,22 @@ public final class TenantPolicy implements ClientPolicy {
     private RefusedException settingsRefusal() {
         return refusal(
                 "users, roles, alarms and prefix quotas",
-                settings.usedBytes(),
+                settingsQuota.usedBytes(),
                 settingBytesMax(),
                 "delete some of them");
     }
 
     private boolean exceedsSettingsLimit(long moreBytes) {
-        return settings.usedBytes() + moreBytes > settingBytesMax();
+        return settingsQuota.usedBytes() + moreBytes > settingBytesMax();
     }
 
     private long settingBytesMax() {
-        return Math.min(settings.limitBytes(), settings.totalBytes() / SETTINGS_PARTS);
+        return Math.min(settingsQuota.limitBytes(), settingsQuota.totalBytes() / SETTINGS_DIVISOR);
     }
 
     /**
-     * Whether one more setting would be refused. An alarm stands for any of them, since it is about
-     * the size of a user.
+     * Whether one more setting would be refused. The test uses an alarm's charge as the typical
+     * size of a setting, since a user takes about as much.
      */
     @Override
     public boolean areSettingsFull() {
@@ -217,26 +217,26 @@ public final class TenantPolicy implements ClientPolicy {
 
     @Override
     public boolean arePutsRefused() {
-        return prefixQuotas.heapBytes() > QUOTA_BYTES_FREE
+        return prefixQuotas.heapBytes() > PREFIX_QUOTA_BYTES_TOLERATED
                 && exceedsSettingsLimit(/* moreBytes= */ 0);
     }
 
     @Override
     public void checkLogin() throws RefusedException {
         if (areTokensFull()) {
-            tokens.reportShortage();
+            tokensQuota.reportShortage();
             throw refusal(
                     "tokens",
-                    tokens.usedBytes(),
-                    tokens.limitBytes(),
+                    tokensQuota.usedBytes(),
+                    tokensQuota.limitBytes(),
                     "reuse them, and let the others expire");
         }
     }
 
     @Override
     public boolean areTokensFull() {
-        tokens.refresh();
-        return tokens.usedBytes() >= tokens.limitBytes();
+        tokensQuota.refresh();
+        return tokensQuota.usedBytes() >= tokensQuota.limitBytes();
     }
 
     static RefusedException refusal(String what, long used, long limit, String remedy) {

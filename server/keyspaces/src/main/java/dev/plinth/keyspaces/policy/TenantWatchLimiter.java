@@ -19,17 +19,20 @@ import org.jspecify.annotations.Nullable;
  * <p>A long message stays charged to the keyspace's memory budget until the client has read it.
  * Unread messages, the <i>backlog</i>, normally get a quarter of the budget. A second quarter is
  * the <i>reserve</i>. A long message may use the reserve only while its connection has few unread
- * long messages. So a client that has stopped reading leaves the reserve to others. A message that
- * exceeds the whole budget also needs a loan from the process's {@link OvercommitPool}. If many
- * such clients together fill the reserve, messages get loans instead, so that the streams that are
- * read do not wait for ever.
+ * long messages. So a client that has stopped reading leaves the reserve to others.
  *
- * <p>Short messages also stay charged once the call's queue is no longer ready for more, but they
- * only wait when the whole budget is full. Tiny messages are not charged if the client reads them.
- * Thread-safe.
+ * <p>A <i>loan</i> is memory beyond the budget, from the process's {@link OvercommitPool}. A
+ * message needs one if it exceeds the whole budget. Messages also get loans if many clients that
+ * have stopped reading fill the reserve together, so that the other streams do not wait for ever.
+ *
+ * <p>A short message also stays charged if the call's send queue is full, but it only waits when
+ * the whole budget is full. Tiny messages are not charged if the client reads them. Thread-safe.
  */
 final class TenantWatchLimiter implements WatchLimiter {
-    /** Up to this size, a stream that can send gets events whatever the others hold. */
+    /**
+     * A stream that can send gets events up to this size, however much memory the other streams
+     * hold.
+     */
     private static final int TINY_BYTES_MAX = 1 << 10;
 
     /** Up to this size, events need no reserve, and do not count for their connection. */
@@ -39,19 +42,19 @@ final class TenantWatchLimiter implements WatchLimiter {
      * While the budget has room, this many bytes may be sent although the call is not ready, so
      * that several messages share one write to the socket.
      */
-    private static final int AHEAD_BYTES_MAX = 32 << 10;
+    private static final int SEND_AHEAD_BYTES_MAX = 32 << 10;
 
     /** The heap that a waiting response without events takes, besides its encoded bytes. */
-    private static final int RESPONSE_BYTES = 256;
+    private static final int RESPONSE_OVERHEAD_BYTES = 256;
 
     /** This many responses without events may wait on a stream although the budget is full. */
-    private static final int TIGHT_RESPONSES_MAX = 4;
+    private static final int RESPONSES_MAX_WHEN_FULL = 4;
 
     /**
-     * A connection gets no long message from the reserve while its unread ones exceed the budget
-     * divided by this.
+     * A connection gets no long message from the reserve while its unread long messages exceed an
+     * eighth of the budget.
      */
-    private static final int CONNECTION_BUDGET_PARTS = 8;
+    private static final int CONNECTION_BUDGET_DIVISOR = 8;
 
     private final MemoryBudget memory;
     private final OvercommitPool.Account overcommit;
@@ -60,15 +63,13 @@ final class TenantWatchLimiter implements WatchLimiter {
     private final Runnable retry;
 
     /** What is charged for messages that are sent, but not read. */
-    private final AtomicLong stalledBytes = new AtomicLong();
+    private final AtomicLong unreadBytes = new AtomicLong();
 
-    /**
-     * The part of {@link #stalledBytes} for long messages, which also counts for the connection.
-     */
-    private final AtomicLong stalledLongBytes = new AtomicLong();
+    /** The part of {@link #unreadBytes} for long messages, which also counts for the connection. */
+    private final AtomicLong unreadLongBytes = new AtomicLong();
 
     /** The loan of a message that is sent but not read, if there is one. */
-    private final AtomicReference<@Nullable Grant> stalledLoan = new AtomicReference<>();
+    private final AtomicReference<@Nullable Grant> unreadLoan = new AtomicReference<>();
 
     private volatile boolean isClosed;
 
@@ -94,24 +95,25 @@ final class TenantWatchLimiter implements WatchLimiter {
      * more, the size that they may reach with their previous key-value pairs ({@code prev_kv}).
      */
     @Override
-    public long chargeOf(WatchEvents events, boolean previousPairs) {
+    public long chargeOf(WatchEvents events, boolean withPrevKv) {
         long bytes = events.encodedBytes();
         if (!isLong(bytes)) {
             return bytes;
         }
-        long sentBytes = previousPairs ? (1 + PREVIOUS_RATIO_MAX) * bytes : bytes;
+        long sentBytes = withPrevKv ? (1 + PREV_KV_RATIO_MAX) * bytes : bytes;
         return Math.max(events.heapBytes(), sentBytes);
     }
 
     @Override
-    public @Nullable Grant tryReserve(long bytes, boolean previousPairs) {
+    public @Nullable Grant tryReserve(long bytes, boolean withPrevKv) {
         if (bytes <= TINY_BYTES_MAX) {
             return Grant.FREE;
         }
         if (!isLong(bytes)) {
-            return fitOrBorrow(previousPairs ? bytes + tightAddedBytes(bytes) : bytes);
+            return fitOrBorrow(withPrevKv ? bytes + prevKvBytesMaxWhenFull(bytes) : bytes);
         }
-        if (!connection.isWithin(memory.largestBytes() / CONNECTION_BUDGET_PARTS, retry)) {
+        if (!connection.checkLimitOrAddWaiter(
+                memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR, retry)) {
             return null;
         }
         if (memory.hasBacklogReserve(retry)) {
@@ -134,31 +136,32 @@ final class TenantWatchLimiter implements WatchLimiter {
      * reserve, so they must stay short while the budget is full.
      */
     @Override
-    public int addedBytesMax(WatchEvents events, int usualBytes) {
+    public int prevKvBytesMax(WatchEvents events, int usualBytes) {
         long bytes = events.encodedBytes();
         return !isLong(bytes) && !memory.fitsBacklog(usualBytes)
-                ? tightAddedBytes(bytes)
+                ? prevKvBytesMaxWhenFull(bytes)
                 : usualBytes;
     }
 
-    private static int tightAddedBytes(long bytes) {
-        long added = PREVIOUS_RATIO_MAX * Math.max(bytes, TINY_BYTES_MAX);
+    private static int prevKvBytesMaxWhenFull(long bytes) {
+        long added = PREV_KV_RATIO_MAX * Math.max(bytes, TINY_BYTES_MAX);
         return (int) Math.min(added, SHORT_BYTES_MAX - bytes);
     }
 
     @Override
     public void responseQueued(int size) {
-        memory.chargeBacklog(Use.WATCHES, RESPONSE_BYTES + (long) size);
+        memory.chargeBacklog(Use.WATCHES, RESPONSE_OVERHEAD_BYTES + (long) size);
     }
 
     @Override
     public void responseDequeued(int size) {
-        memory.releaseBacklog(Use.WATCHES, RESPONSE_BYTES + (long) size);
+        memory.releaseBacklog(Use.WATCHES, RESPONSE_OVERHEAD_BYTES + (long) size);
     }
 
     @Override
-    public boolean fitsResponse(int waiting) {
-        return waiting < TIGHT_RESPONSES_MAX || memory.fitsBacklog(RESPONSE_BYTES);
+    public boolean mayQueueResponse(int queuedResponses) {
+        return queuedResponses < RESPONSES_MAX_WHEN_FULL
+                || memory.fitsBacklog(RESPONSE_OVERHEAD_BYTES);
     }
 
     @Override
@@ -169,7 +172,7 @@ final class TenantWatchLimiter implements WatchLimiter {
     }
 
     /**
-     * Releases a message's loan, or keeps it until {@link #wasRead} if the client has unread
+     * Releases a message's loan, or keeps it until {@link #onClientRead} if the client has unread
      * messages.
      */
     @Override
@@ -186,7 +189,7 @@ final class TenantWatchLimiter implements WatchLimiter {
     }
 
     private void replaceLoan(@Nullable Grant next) {
-        Grant before = stalledLoan.getAndSet(next);
+        Grant before = unreadLoan.getAndSet(next);
         if (before != null) {
             before.release();
         }
@@ -200,41 +203,42 @@ final class TenantWatchLimiter implements WatchLimiter {
         memory.chargeBacklog(Use.WATCHES, bytes);
         if (isLong(bytes)) {
             connection.add(bytes);
-            stalledLongBytes.addAndGet(bytes);
+            unreadLongBytes.addAndGet(bytes);
         }
-        stalledBytes.addAndGet(bytes);
+        unreadBytes.addAndGet(bytes);
         if (isClosed) {
-            wasRead();
+            // No client will read from a closed stream, so release the charge at once.
+            onClientRead();
         }
     }
 
     @Override
     public boolean isStalled() {
-        return stalledBytes.get() > 0;
+        return unreadBytes.get() > 0;
     }
 
     @Override
     public boolean maySendAhead() {
-        long bytes = stalledBytes.get();
+        long bytes = unreadBytes.get();
         return hasShortQueue
                 && bytes > 0
-                && bytes < AHEAD_BYTES_MAX
-                && memory.fitsBacklog(AHEAD_BYTES_MAX);
+                && bytes < SEND_AHEAD_BYTES_MAX
+                && memory.fitsBacklog(SEND_AHEAD_BYTES_MAX);
     }
 
     @Override
-    public void wasRead() {
-        memory.releaseBacklog(Use.WATCHES, stalledBytes.getAndSet(0));
-        connection.remove(stalledLongBytes.getAndSet(0));
+    public void onClientRead() {
+        memory.releaseBacklog(Use.WATCHES, unreadBytes.getAndSet(0));
+        connection.remove(unreadLongBytes.getAndSet(0));
         replaceLoan(null);
     }
 
     @Override
     public void close() {
         isClosed = true;
-        connection.forget(retry);
+        connection.removeWaiter(retry);
         memory.forgetBacklogWaiter(retry);
         overcommit.forget(retry);
-        wasRead();
+        onClientRead();
     }
 }

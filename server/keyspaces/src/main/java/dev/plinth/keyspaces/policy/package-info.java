@@ -1,7 +1,7 @@
 /**
- * The stricter limits that the server's core applies to a keyspace. The main store's root is the
- * operator, and may fill the heap as in etcd. A tenant who did so would end the process for all
- * stores.
+ * The stricter limits that the server's core applies to a keyspace. In the main store, the user
+ * root is the operator, and may fill the heap as in etcd. A keyspace's tenant must not be able to
+ * do that, because it would end the process for all stores.
  */
 @NullMarked
 package dev.plinth.keyspaces.policy;

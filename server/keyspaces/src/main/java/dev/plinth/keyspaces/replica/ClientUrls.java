@@ -15,8 +15,8 @@ final class ClientUrls {
 
     /**
      * Returns the URLs at which clients reach the keyspace on this member. It derives them from the
-     * member's own URLs, except those of Unix sockets, and those without TLS whose host serves a
-     * keyspace's port only with TLS.
+     * member's own URLs. It skips Unix sockets. It also skips a URL without TLS if the keyspace's
+     * port on that host requires TLS.
      *
      * @param address the port, TLS server names and client names that lead to the keyspace
      * @param advertised the member's own client URLs
@@ -24,11 +24,11 @@ final class ClientUrls {
      */
     static List<String> of(Address address, List<ListenUrl> advertised, List<ListenUrl> listening) {
         return advertised.stream()
-                .flatMap(url -> url.served().stream())
+                .flatMap(url -> url.servedUrls().stream())
                 .filter(url ->
                         !url.isUnix()
                                 && (url.isSecure() || PortHosts.mayServePlain(listening, url)))
-                .flatMap(url -> Stream.ofNullable(of(address, url)))
+                .flatMap(url -> Stream.ofNullable(keyspaceUrl(address, url)))
                 .distinct()
                 .toList();
     }
@@ -36,25 +36,25 @@ final class ClientUrls {
     /**
      * Returns the URL that leads to the keyspace in place of a member's URL; null if there is none.
      */
-    private static @Nullable String of(Address address, ListenUrl url) {
+    private static @Nullable String keyspaceUrl(Address address, ListenUrl url) {
         // Client names come from certificates, so they need TLS.
         if (!url.isSecure() && !address.clientNames().isEmpty()) {
             return null;
         }
         if (address.port() != 0) {
-            return text(url, url.host(), address.port());
+            return withHostAndPort(url, url.host(), address.port());
         }
         // On the member's own port, only a name from the TLS handshake can lead to the keyspace.
         if (!url.isSecure()) {
             return null;
         }
         if (!address.serverNames().isEmpty()) {
-            return text(url, address.serverNames().getFirst(), url.port());
+            return withHostAndPort(url, address.serverNames().getFirst(), url.port());
         }
         return address.clientNames().isEmpty() ? null : url.text();
     }
 
-    private static String text(ListenUrl url, String host, int port) {
+    private static String withHostAndPort(ListenUrl url, String host, int port) {
         // The temporary ListenUrl only formats the host and port.
         return url.scheme()
                 + "://"

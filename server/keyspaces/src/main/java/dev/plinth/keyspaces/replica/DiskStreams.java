@@ -17,7 +17,7 @@ final class DiskStreams {
 
     private DiskStreams() {}
 
-    static InputStream reading(DiskFile file, Arena arena) {
+    static InputStream newInputStream(DiskFile file, Arena arena) {
         MemorySegment buffer = arena.allocate(BUFFER_BYTES);
         return new InputStream() {
             private long position;
@@ -42,7 +42,7 @@ final class DiskStreams {
         };
     }
 
-    static OutputStream writing(DiskFile file, Arena arena) {
+    static OutputStream newOutputStream(DiskFile file, Arena arena) {
         MemorySegment buffer = arena.allocate(BUFFER_BYTES);
         return new OutputStream() {
             private long position;

@@ -12,9 +12,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * One replica's access to the disk. A member whose agent fails halts its process, so that nothing
- * more is written. A replica cannot halt the process, so it fences this disk instead: all further
- * writes fail, and its files stay as after a kill.
+ * The disk as a keyspace's replica sees it. When one of a member's loops fails, the member halts
+ * its process, so that nothing more is written. A replica must not halt the process, so it
+ * <em>fences</em> this disk instead: all further writes fail, and its files are left as if the
+ * process had been killed.
  */
 final class FencedDisk extends ForwardingDisk implements AutoCloseable {
     private final Set<DiskFile> files = ConcurrentHashMap.newKeySet();

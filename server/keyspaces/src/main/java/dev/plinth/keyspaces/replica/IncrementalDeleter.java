@@ -22,14 +22,17 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Frees the large files of keyspaces in small steps. A file system that discards freed blocks stops
- * all writes for a millisecond per megabyte, also those of the other keyspaces.
+ * Frees the large files of keyspaces in small steps. If the file system discards (trims) freed
+ * blocks, freeing stalls all writes for a millisecond per megabyte, including the writes of other
+ * keyspaces.
  *
- * <p>A file loses its name as usual, but this class holds an open descriptor, which keeps its
- * blocks allocated. It truncates the file step by step, but only while that descriptor is
- * {@linkplain DiskFile#isLastReference the last reference}, so nobody can notice. Closing the
- * descriptor leaves the rest to the kernel. This class does that after any error and when space is
- * short. It also happens when the process ends, so a start finds nothing to clear up.
+ * <p>A file is unlinked as usual, but this class holds an open descriptor, which keeps the file's
+ * blocks allocated. It then truncates the file step by step. It does so only while its descriptor
+ * is {@linkplain DiskFile#isLastReference the last reference}, so no reader sees the file shrink.
+ *
+ * <p>Once the descriptor is closed, the kernel frees all remaining blocks at once. This class
+ * closes it early after any error and when space is short. The end of the process closes it too, so
+ * a start finds nothing to clear up.
  *
  * <p>Any thread may call it. The agent has no turns while it holds no file.
  */
@@ -43,10 +46,10 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     static final int FILES_MAX = 128;
 
     /** How long to wait for the other users of a file. After that, the last of them frees it. */
-    static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
+    static final long OTHER_USERS_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    // With less free space than a fifth of the disk, and at most 4 GiB, files are freed at once.
-    // That margin is twice the reserve below which keyspaces refuse puts.
+    // Files are freed at once while the free space is below a margin: a fifth of the disk, but at
+    // most 4 GiB. That is twice the reserve below which keyspaces refuse puts.
     private static final int MARGIN_DIVISOR = 5;
     private static final long MARGIN_BYTES_MAX = 4L << 30;
 
@@ -68,7 +71,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
      * @param isTruncated whether a step has truncated it, and so has already made its removal
      *     durable
      */
-    private record Item(DiskFile file, long bytes, long sinceNanos, boolean isTruncated) {}
+    private record HeldFile(DiskFile file, long bytes, long sinceNanos, boolean isTruncated) {}
 
     private final Disk disk;
     private final List<Path> folders;
@@ -77,7 +80,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     private final RunningParts parts;
 
     // Guarded by this. The file that a turn is working on is not in the queue.
-    private final Deque<Item> items = new ArrayDeque<>();
+    private final Deque<HeldFile> heldFiles = new ArrayDeque<>();
     private @Nullable Runnable wake;
     private boolean isClosed;
 
@@ -107,7 +110,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     /** Creates a deleter whose agent runs on the replicas' shared threads. */
-    static IncrementalDeleter on(
+    static IncrementalDeleter onSharedThreads(
             ReplicaThreads threads, Disk disk, List<Path> folders, Clock clock, Log log) {
         RunningParts parts = new RunningParts(log);
         return new IncrementalDeleter(
@@ -125,7 +128,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
                                 },
                                 log)
                         .agents();
-        AgentRunner.Driver driver = agents.drive(this, AgentRunner.Work.COMMIT);
+        AgentRunner.Driver driver = agents.newDriver(this, AgentRunner.Work.COMMIT);
         parts.onClose(name(), driver);
         driver.start();
         return driver::wake;
@@ -133,7 +136,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
 
     /** Runs the removal, and takes over the file that had this name, if there was a large one. */
     void remove(Path path, Removal removal) throws IOException {
-        Item item = hold(path);
+        HeldFile item = hold(path);
         boolean isKept = false;
         try {
             removal.run();
@@ -146,18 +149,20 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     /** Opens a file so that its blocks outlive its name; null if it is to be freed at once. */
-    private @Nullable Item hold(Path path) {
+    private @Nullable HeldFile hold(Path path) {
         try {
             if (!disk.exists(path)) {
                 return null;
             }
             FileStatus status = disk.status(path);
-            if (!status.isRegular() || status.allocatedBytes() <= STEP_BYTES || roomBytes() <= 0) {
+            if (!status.isRegular()
+                    || status.allocatedBytes() <= STEP_BYTES
+                    || freeBytesBeyondMargin() <= 0) {
                 return null;
             }
             DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.WRITE);
-            Item item =
-                    new Item(
+            HeldFile item =
+                    new HeldFile(
                             file,
                             status.sizeBytes(),
                             clock.monotonicNanos(),
@@ -173,9 +178,9 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     /**
-     * Whether the file system can tell who uses a file, without which the file cannot be freed in
-     * steps. NFS and FUSE would also rename an open file instead of removing it, and its folder
-     * could then not be removed.
+     * Whether the file can be freed in steps, which needs a file system that can tell who uses a
+     * file. NFS and FUSE are unsuitable for another reason too: they rename an open file instead of
+     * removing it, so its folder could not be removed.
      */
     private static boolean canShrinkLater(DiskFile file) {
         try {
@@ -186,20 +191,20 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
         }
     }
 
-    private synchronized boolean offer(Item item) {
-        if (isClosed || items.size() >= FILES_MAX) {
+    private synchronized boolean offer(HeldFile item) {
+        if (isClosed || heldFiles.size() >= FILES_MAX) {
             return false;
         }
         if (wake == null) {
             wake = startAgent.apply(this);
         }
-        items.addLast(item);
+        heldFiles.addLast(item);
         wake.run();
         return true;
     }
 
     /** The free space beyond the margin, on the file system that has the least. */
-    private long roomBytes() {
+    private long freeBytesBeyondMargin() {
         long room = Long.MAX_VALUE;
         try {
             for (Path folder : folders) {
@@ -222,15 +227,16 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
 
     @Override
     public int doWork() {
+        // There is no file, or the next step is not due yet.
         if (idleNanosMax() > 0) {
             return 0;
         }
-        long room = roomBytes();
+        long room = freeBytesBeyondMargin();
         if (room <= 0) {
             freeAll();
             return 0;
         }
-        Item item = poll();
+        HeldFile item = poll();
         boolean hasFreed = item != null && step(item);
         boolean isUrgent = hasFreed && backlogBytes() > room / BACKLOG_DIVISOR;
         dueNanos = clock.monotonicNanos() + (isUrgent ? 0 : PAUSE_NANOS);
@@ -238,12 +244,12 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     /** Frees the next piece of a file. Returns false if the file is still in use. */
-    private boolean step(Item item) {
+    private boolean step(HeldFile item) {
         DiskFile file = item.file();
         boolean isKept = false;
         try {
             if (!file.isLastReference()) {
-                isKept = clock.monotonicNanos() - item.sinceNanos() < PATIENCE_NANOS;
+                isKept = clock.monotonicNanos() - item.sinceNanos() < OTHER_USERS_TIMEOUT_NANOS;
                 if (isKept) {
                     putLast(item);
                 }
@@ -255,7 +261,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
                     makeRemovalDurable(file.path());
                 }
                 file.ftruncate(rest);
-                putLast(new Item(file, rest, item.sinceNanos(), /* isTruncated= */ true));
+                putLast(new HeldFile(file, rest, item.sinceNanos(), /* isTruncated= */ true));
                 isKept = true;
             }
             return true;
@@ -282,19 +288,21 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
 
     @Override
     public synchronized long idleNanosMax() {
-        return items.isEmpty() ? Long.MAX_VALUE : Math.max(0, dueNanos - clock.monotonicNanos());
+        return heldFiles.isEmpty()
+                ? Long.MAX_VALUE
+                : Math.max(0, dueNanos - clock.monotonicNanos());
     }
 
     private synchronized long backlogBytes() {
-        return items.stream().mapToLong(Item::bytes).sum();
+        return heldFiles.stream().mapToLong(HeldFile::bytes).sum();
     }
 
-    private synchronized @Nullable Item poll() {
-        return items.pollFirst();
+    private synchronized @Nullable HeldFile poll() {
+        return heldFiles.pollFirst();
     }
 
-    private synchronized void putLast(Item item) {
-        items.addLast(item);
+    private synchronized void putLast(HeldFile item) {
+        heldFiles.addLast(item);
     }
 
     private synchronized void refuseMore() {
@@ -302,12 +310,12 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     private void freeAll() {
-        for (Item item = poll(); item != null; item = poll()) {
+        for (HeldFile item = poll(); item != null; item = poll()) {
             free(item);
         }
     }
 
-    private static void free(Item item) {
+    private static void free(HeldFile item) {
         try {
             item.file().close();
         } catch (IOException _) {

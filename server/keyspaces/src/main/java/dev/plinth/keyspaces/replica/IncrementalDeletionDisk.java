@@ -7,9 +7,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk that passes the files which it deletes or replaces to an {@link IncrementalDeleter}. That
- * frees their blocks in small steps, because freeing a large file at once can stall all writes to
- * the disk. Any thread.
+ * A disk that passes each deleted or replaced file to an {@link IncrementalDeleter}. The deleter
+ * frees the file's blocks in small steps, because freeing a large file at once can stall all writes
+ * to the disk. Any thread.
  */
 public final class IncrementalDeletionDisk extends ForwardingDisk {
     private final Supplier<@Nullable IncrementalDeleter> deleter;

@@ -14,8 +14,8 @@ import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.server.state.storage.RestoredDatabase;
-import dev.plinth.server.state.storage.RestoredMember;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.io.Clock;
@@ -39,7 +39,7 @@ import java.util.TreeMap;
  * @param version the group's first cluster version
  */
 record InitialFiles(
-        Disk disk, Clock clock, WalOptions wal, WalMetadata owner, CompatVersion version) {
+        Disk disk, Clock clock, WalOptions walOptions, WalMetadata owner, CompatVersion version) {
     private static final long TRANSACTION_BYTES = 16 << 20;
 
     /**
@@ -53,71 +53,80 @@ record InitialFiles(
                     .withPopulate(false);
 
     /** Writes the files of a replica that gets all its data from its leader. */
-    void joining(DataDir dir) throws IOException {
-        RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, view(List.of()), version, wal);
+    void writeForJoining(DataDir dir) throws IOException {
+        InitialLogFiles.writeForEmptyCluster(
+                disk, clock, dir.wal(), owner, view(List.of()), version, walOptions);
     }
 
     /**
      * Writes the files of the first replica of an empty keyspace. That replica, the founder, is the
      * only member of the group.
      */
-    void empty(DataDir dir, ClusterMember founder) throws IOException {
+    void writeForEmptyKeyspace(DataDir dir, ClusterMember founder) throws IOException {
         ClusterView founders = view(List.of(founder));
         try (Database database = Database.open(disk, dir.database(), OPTIONS)) {
-            database.update(change -> {
-                RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
+            database.update(transaction -> {
+                RestoredDatabase.keepOnlyContent(transaction, version.clusterVersion());
                 // The log's two entries add the founder and set the version. They count as applied,
                 // so that the founder leads at once.
-                RestoredDatabase.setMembers(change, founders, /* appliedIndex= */ 2);
+                RestoredDatabase.setMembers(transaction, founders, /* appliedIndex= */ 2);
             });
         }
-        RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, founders, version, wal);
+        InitialLogFiles.writeForEmptyCluster(
+                disk, clock, dir.wal(), owner, founders, version, walOptions);
     }
 
     /**
      * Writes the files of the first replica of a keyspace, with the content of a snapshot. Throws a
      * {@code StartException} if the snapshot is damaged or too large.
      *
-     * @param throttled the disk for the copies of the snapshot
+     * @param throttledDisk the disk for the copies of the snapshot
      */
-    void fromSnapshot(
-            DataDir dir, ClusterMember founder, Path snapshot, SnapshotCheck check, Disk throttled)
+    void writeFromSnapshot(
+            DataDir dir,
+            ClusterMember founder,
+            Path snapshot,
+            SnapshotCheck check,
+            Disk throttledDisk)
             throws IOException, StartException {
         ClusterView founders = view(List.of(founder));
         Path copy = dir.snap().resolve("db.tmp");
-        copyVerifyingChecksum(throttled, snapshot, copy);
+        copyVerifyingChecksum(throttledDisk, snapshot, copy);
         try {
             try (Database database = Database.open(disk, copy, OPTIONS)) {
                 try (ReadTransaction read = database.beginRead()) {
                     check.run(read);
                 }
-                database.update(change -> {
-                    requireEtcdDatabaseOfKnownVersion(change);
-                    RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
+                database.update(transaction -> {
+                    requireEtcdDatabaseOfKnownVersion(transaction);
+                    RestoredDatabase.keepOnlyContent(transaction, version.clusterVersion());
                     // The log's only entry adds the founder.
-                    RestoredDatabase.setMembers(change, founders, /* appliedIndex= */ 1);
+                    RestoredDatabase.setMembers(transaction, founders, /* appliedIndex= */ 1);
                 });
             }
-            // Compaction drops the free pages. They may still have data of the source cluster,
-            // which the keyspace's own snapshots would show.
-            Compaction.copy(throttled, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
+            // Copy the database without its free pages. They may still have data of the source
+            // cluster, which the keyspace's own snapshots would reveal.
+            Compaction.copy(throttledDisk, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
         } catch (DatabaseException | IllegalArgumentException e) {
             // The temporary copy's path would mean nothing to the operator.
             String reason = String.valueOf(e.getMessage()).replace(copy + ": ", "");
             throw new StartException("the snapshot cannot be used: " + reason, e);
         }
         disk.unlink(copy);
-        RestoredMember.write(disk, clock, dir.snap(), dir.wal(), owner, founders, version, wal);
+        InitialLogFiles.write(
+                disk, clock, dir.snap(), dir.wal(), owner, founders, version, walOptions);
     }
 
-    private static void requireEtcdDatabaseOfKnownVersion(WriteTransaction change) {
-        if (change.root().bucket(SchemaBucket.KEY.nameBytes()) == null) {
+    private static void requireEtcdDatabaseOfKnownVersion(WriteTransaction transaction) {
+        if (transaction.root().bucket(SchemaBucket.KEY.nameBytes()) == null) {
             throw new IllegalArgumentException("it is not a database of etcd");
         }
-        String source = RestoredDatabase.clusterVersion(change);
+        String source = RestoredDatabase.clusterVersion(transaction);
         if (source != null
                 && Versions.isRelease(source)
-                && Versions.compare(Versions.cluster(source), CompatVersion.V3_7.clusterVersion())
+                && Versions.compare(
+                                Versions.toClusterVersion(source),
+                                CompatVersion.V3_7.clusterVersion())
                         > 0) {
             throw new IllegalArgumentException(
                     "it is of version " + source + ", which this release does not know");
@@ -133,21 +142,21 @@ record InitialFiles(
                 Arena arena = Arena.ofConfined()) {
             copied =
                     SavedSnapshot.copy(
-                            DiskStreams.reading(source, arena),
-                            DiskStreams.writing(target, arena),
+                            DiskStreams.newInputStream(source, arena),
+                            DiskStreams.newOutputStream(target, arena),
                             /* progress= */ _ -> {});
         }
-        byte[] expected = copied.expected();
+        byte[] expected = copied.storedChecksum();
         if (expected == null) {
             throw new StartException(
                     "the snapshot does not end with a checksum: it is incomplete, compressed, or not from \"snapshot save\"");
         }
-        if (!Arrays.equals(expected, copied.found())) {
+        if (!Arrays.equals(expected, copied.computedChecksum())) {
             throw new StartException(
                     "the snapshot is damaged: it ends with the checksum %s, but its content has %s"
                             .formatted(
                                     HexFormat.of().formatHex(expected),
-                                    HexFormat.of().formatHex(copied.found())));
+                                    HexFormat.of().formatHex(copied.computedChecksum())));
         }
     }
 
@@ -155,6 +164,6 @@ record InitialFiles(
         NavigableMap<Long, ClusterMember> byId = new TreeMap<>(Long::compareUnsigned);
         members.forEach(member -> byId.put(member.id(), member));
         return new ClusterView(
-                byId, /* removed= */ Set.of(), /* version= */ null, /* downgradeTarget= */ null);
+                byId, /* removedIds= */ Set.of(), /* version= */ null, /* downgradeTarget= */ null);
     }
 }

@@ -8,9 +8,9 @@ import dev.plinth.keyspaces.threads.SharedThreads;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.server.boot.engine.Engine;
-import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.MemberContext;
+import dev.plinth.server.boot.engine.OpenedStorage;
+import dev.plinth.server.boot.engine.StorageOpener;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.call.OtherStores;
@@ -24,8 +24,8 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
-import dev.plinth.server.observability.LogMetrics;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.observability.WalMetrics;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DamageException;
@@ -51,8 +51,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements {@link Replicas} on a member's disk: it makes, opens and deletes the files of
- * replicas, and keeps track of those that run.
+ * Creates, opens and deletes the files of this member's keyspace replicas, and keeps track of the
+ * replicas that run.
  */
 public final class MemberReplicas implements Replicas, AutoCloseable {
     /**
@@ -66,10 +66,10 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                     .withPopulate(false)
                     .withLockTimeout(Duration.ZERO);
 
-    private final ReplicaContext shared;
+    private final ReplicaContext sharedContext;
 
     /** The main store's context, but with a disk that deletes large files in steps. */
-    private final MemberContext main;
+    private final MemberContext mainContext;
 
     private final IncrementalDeleter deleter;
     private final Runnable stopThreads;
@@ -82,7 +82,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     private final SharedWatchdog watchdog;
 
     /** The keyspaces whose files a replica has open, or that a method is changing. */
-    private final Set<Long> inUse = ConcurrentHashMap.newKeySet();
+    private final Set<Long> clusterIdsInUse = ConcurrentHashMap.newKeySet();
 
     private final Map<Long, RunningReplica> running = new ConcurrentHashMap<>();
     private volatile @Nullable CompatVersion lastMainVersion;
@@ -99,13 +99,13 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         OpenedMember main = member.opened();
         SharedThreads threads =
                 new SharedThreads(
-                        member.sockets(),
+                        member.eventLoops(),
                         Runtime.getRuntime().availableProcessors(),
-                        main.around().clock());
+                        main.context().clock());
         MemberReplicas replicas =
                 new MemberReplicas(
                         new ReplicaContext(
-                                main.around(),
+                                main.context(),
                                 main.membership()::view,
                                 network,
                                 threads,
@@ -115,8 +115,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 member.services().scheduler().fairness(),
                                 member::forKeyspace),
                         threads::close);
-        main.membership().onChange(replicas::mainChanged);
-        replicas.shareWatchdogWith(main, member.services().state().others());
+        main.membership().onChange(replicas::propagateMainVersion);
+        replicas.shareWatchdogWith(main, member.services().state().otherStores());
         return replicas;
     }
 
@@ -126,28 +126,35 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      *
      * @param stopThreads runs when this is closed
      */
-    public MemberReplicas(ReplicaContext shared, Runnable stopThreads) throws StartException {
-        this.shared = shared;
-        MemberContext own = shared.main();
-        IncrementalDeleter made =
-                IncrementalDeleter.on(
-                        shared.threads(),
-                        own.disk(),
-                        ReplicaFolders.parents(own.dir()),
-                        own.clock(),
-                        own.log());
-        this.deleter = made;
-        Disk disk = new IncrementalDeletionDisk(own.disk(), () -> made);
-        this.main =
+    public MemberReplicas(ReplicaContext sharedContext, Runnable stopThreads)
+            throws StartException {
+        this.sharedContext = sharedContext;
+        MemberContext originalContext = sharedContext.main();
+        IncrementalDeleter newDeleter =
+                IncrementalDeleter.onSharedThreads(
+                        sharedContext.threads(),
+                        originalContext.disk(),
+                        ReplicaFolders.rootFolders(originalContext.dir()),
+                        originalContext.clock(),
+                        originalContext.log());
+        this.deleter = newDeleter;
+        Disk disk = new IncrementalDeletionDisk(originalContext.disk(), () -> newDeleter);
+        this.mainContext =
                 new MemberContext(
-                        own.config(), own.dir(), disk, own.clock(), own.metrics(), own.log());
+                        originalContext.config(),
+                        originalContext.dir(),
+                        disk,
+                        originalContext.clock(),
+                        originalContext.metrics(),
+                        originalContext.log());
         this.stopThreads = stopThreads;
-        this.folders = new ReplicaFolders(main);
-        this.warnings = new WarningLimit(main.clock(), main.log());
+        this.folders = new ReplicaFolders(mainContext);
+        this.warnings = new WarningLimit(mainContext.clock(), mainContext.log());
         this.watchdog =
-                new SharedWatchdog(main.clock(), main.config().raft().requestTimeoutNanos());
-        this.lastMainVersion = shared.version();
-        if (main.config().cluster().forceNewCluster()) {
+                new SharedWatchdog(
+                        mainContext.clock(), mainContext.config().raft().requestTimeoutNanos());
+        this.lastMainVersion = sharedContext.mainClusterVersion();
+        if (mainContext.config().cluster().forceNewCluster()) {
             try {
                 folders.markAllForced();
             } catch (IOException e) {
@@ -160,7 +167,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     /** Lets the main store and the replicas learn from each other that the disk hangs. */
     public void shareWatchdogWith(OpenedMember mainStore, OtherStores others) {
         watchdog.watch(mainStore);
-        others.watchDiskWith(watchdog::complaint);
+        others.setDiskStallSupplier(watchdog::stallReason);
     }
 
     public IncrementalDeleter deleter() {
@@ -171,76 +178,79 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      * Passes a new cluster version of the main store on to the replicas. Call this when it may have
      * changed, from one thread at a time.
      */
-    public void mainChanged() {
-        CompatVersion now = shared.version();
-        if (now != lastMainVersion) {
-            lastMainVersion = now;
+    public void propagateMainVersion() {
+        CompatVersion currentVersion = sharedContext.mainClusterVersion();
+        if (currentVersion != lastMainVersion) {
+            lastMainVersion = currentVersion;
             running.values().forEach(RunningReplica::mainVersionChanged);
         }
     }
 
     @Override
-    public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
+    public void createFounderFiles(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
             throws StartException {
         InitialFiles files = initialFiles(keyspace, replicaId);
         ClusterMember founder =
                 new ClusterMember(
                         replicaId,
-                        main.config().identity().name(),
+                        mainContext.config().identity().name(),
                         peerUrls(replicaId),
                         ClientUrls.of(
                                 keyspace.address(),
-                                main.config().cluster().advertiseClient(),
-                                main.config().listeners().client()),
+                                mainContext.config().cluster().advertiseClient(),
+                                mainContext.config().listeners().client()),
                         /* isLearner= */ false);
         create(
                 keyspace,
                 replicaId,
                 dir -> {
                     if (snapshot == null) {
-                        files.empty(dir, founder);
+                        files.writeForEmptyKeyspace(dir, founder);
                     } else {
-                        files.fromSnapshot(
+                        files.writeFromSnapshot(
                                 dir,
                                 founder,
                                 snapshot,
                                 new SnapshotCheck(
-                                        shared.engines().totalBytes(Kind.SETTINGS),
-                                        shared.engines().totalBytes(Kind.LEASES),
-                                        shared.engines().totalBytes(Kind.INDEX)),
+                                        sharedContext.engines().totalBytes(Kind.SETTINGS),
+                                        sharedContext.engines().totalBytes(Kind.LEASES),
+                                        sharedContext.engines().totalBytes(Kind.INDEX)),
                                 new ThrottledDisk(
-                                        main.disk(), main.clock(), LockSupport::parkNanos));
+                                        mainContext.disk(),
+                                        mainContext.clock(),
+                                        LockSupport::parkNanos));
                     }
                 });
     }
 
     /**
-     * Returns the member's peer URLs as the cluster knows them. An operator may have changed them
-     * there, and not in the flags.
+     * Returns the member's peer URLs from the cluster's member list, because an operator may have
+     * updated that list without changing the flags.
      */
     private List<String> peerUrls(long replicaId) {
-        return shared.members().get().list().stream()
-                .filter(member -> ReplicaIds.isOn(replicaId, member.id()))
+        return sharedContext.members().get().list().stream()
+                .filter(member -> ReplicaIds.isOnMember(replicaId, member.id()))
                 .map(ClusterMember::peerUrls)
                 .findAny()
-                .orElse(ListenUrl.texts(main.config().cluster().advertisePeer()));
+                .orElse(ListenUrl.texts(mainContext.config().cluster().advertisePeer()));
     }
 
     @Override
-    public void prepare(Keyspace keyspace, long replicaId) throws StartException {
-        create(keyspace, replicaId, initialFiles(keyspace, replicaId)::joining);
+    public void createEmptyFiles(Keyspace keyspace, long replicaId) throws StartException {
+        create(keyspace, replicaId, initialFiles(keyspace, replicaId)::writeForJoining);
     }
 
     private InitialFiles initialFiles(Keyspace keyspace, long replicaId) {
         return new InitialFiles(
-                main.disk(),
-                main.clock(),
-                shared.engines().options().wal(),
+                mainContext.disk(),
+                mainContext.clock(),
+                sharedContext.engines().options().wal(),
                 new WalMetadata(replicaId, keyspace.clusterId()),
-                Objects.requireNonNullElse(shared.version(), main.config().compat()));
+                Objects.requireNonNullElse(
+                        sharedContext.mainClusterVersion(), mainContext.config().compat()));
     }
 
-    private void create(Keyspace keyspace, long replicaId, ReplicaFolders.Content content)
+    private void create(Keyspace keyspace, long replicaId, ReplicaFolders.ContentWriter content)
             throws StartException {
         markInUse(keyspace);
         try {
@@ -250,20 +260,20 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                     "cannot make the files of keyspace " + keyspace.name() + ": " + e.getMessage(),
                     e);
         } finally {
-            inUse.remove(keyspace.clusterId());
+            clusterIdsInUse.remove(keyspace.clusterId());
         }
     }
 
     private void markInUse(Keyspace keyspace) throws StartException {
-        if (!inUse.add(keyspace.clusterId())) {
+        if (!clusterIdsInUse.add(keyspace.clusterId())) {
             throw new StartException(directory(keyspace) + " is in use");
         }
     }
 
     @Override
-    public OptionalLong storedId(Keyspace keyspace) throws StartException {
+    public OptionalLong storedReplicaId(Keyspace keyspace) throws StartException {
         try {
-            return folders.storedId(keyspace);
+            return folders.storedReplicaId(keyspace);
         } catch (IOException e) {
             throw new StartException(
                     "cannot read " + directory(keyspace) + ": " + e.getMessage(), e);
@@ -272,11 +282,15 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     @Override
     public void checkFiles(Keyspace keyspace, long replicaId) throws StartException {
-        Disk disk = main.disk();
+        Disk disk = mainContext.disk();
         Path data = directory(keyspace);
         try {
             DataDir dir =
-                    new DataDir(disk, data, folders.separateLog(keyspace, replicaId), main.log());
+                    new DataDir(
+                            disk,
+                            data,
+                            folders.separateLog(keyspace, replicaId),
+                            mainContext.log());
             requireLogAndSnap(disk, dir);
             if (dir.hasDatabase() && disk.status(dir.database()).sizeBytes() > 0) {
                 Database.open(disk, dir.database(), ONLY_META_PAGES).close();
@@ -287,7 +301,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                 throw new DamageException(dir.database() + " is missing or empty");
             }
         } catch (IOException | RuntimeException e) {
-            throw DamageException.of("cannot open " + data + ": " + e.getMessage(), e);
+            throw DamageException.forFailedStart("cannot open " + data + ": " + e.getMessage(), e);
         }
     }
 
@@ -304,22 +318,23 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
         long clusterId = keyspace.clusterId();
-        if (shared.engines().lacksRoom(clusterId)) {
+        if (sharedContext.engines().mustStayStoppedForDiskSpace(clusterId)) {
             throw new StartException(RunningReplica.NO_ROOM);
         }
-        ReplicaLifecycle life = new ReplicaLifecycle(keyspace.name(), main, warnings, onChange);
-        RunningParts parts = new RunningParts(life.log());
+        ReplicaLifecycle lifecycle =
+                new ReplicaLifecycle(keyspace.name(), mainContext, warnings, onChange);
+        RunningParts parts = new RunningParts(lifecycle.log());
         markInUse(keyspace);
         parts.onClose(
                 "directory",
                 () -> {
                     running.remove(clusterId);
-                    inUse.remove(clusterId);
+                    clusterIdsInUse.remove(clusterId);
                 });
-        parts.onClose("files", life.disk());
+        parts.onClose("files", lifecycle.disk());
         boolean hasStarted = false;
         try {
-            RunningReplica replica = start(keyspace, life, parts);
+            RunningReplica replica = start(keyspace, lifecycle, parts);
             slowCalls.add(replica.services().measurements().slowCalls());
             running.put(clusterId, replica);
             // The main store's version may have changed during the start.
@@ -327,56 +342,63 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
             hasStarted = true;
             return replica;
         } catch (IOException | RuntimeException e) {
-            throw DamageException.of(
+            throw DamageException.forFailedStart(
                     "cannot open " + directory(keyspace) + ": " + e.getMessage(), e);
         } finally {
             if (!hasStarted) {
-                life.closing();
+                lifecycle.markClosing();
                 parts.close();
             }
         }
     }
 
-    private RunningReplica start(Keyspace keyspace, ReplicaLifecycle life, RunningParts parts)
+    private RunningReplica start(Keyspace keyspace, ReplicaLifecycle lifecycle, RunningParts parts)
             throws IOException, StartException {
         Path data = directory(keyspace);
         long id =
-                storedId(keyspace).orElseThrow(() -> new StartException(data + " does not exist"));
+                storedReplicaId(keyspace)
+                        .orElseThrow(() -> new StartException(data + " does not exist"));
         Path separateLog = folders.separateLog(keyspace, id);
-        DataDir dir = new DataDir(life.disk(), data, separateLog, life.log());
-        requireLogAndSnap(life.disk(), dir);
-        // Make the directories' entries durable, but only in these directories, because a start
-        // spends most of its time in syncs. Opening the log
-        // syncs its own directory and that directory's parent.
-        LostPages.restoreNames(life.disk(), dir.snap());
+        DataDir dir = new DataDir(lifecycle.disk(), data, separateLog, lifecycle.log());
+        requireLogAndSnap(lifecycle.disk(), dir);
+        // Make the directory entries durable. A start spends most of its time in syncs, so skip the
+        // log's directory and its parent, which are synced when the log is opened.
+        LostPages.restoreNames(lifecycle.disk(), dir.snap());
         if (separateLog != null) {
-            LostPages.restoreNames(life.disk(), dir.member());
+            LostPages.restoreNames(lifecycle.disk(), dir.member());
         }
         ServerConfig.Identity identity =
                 new ServerConfig.Identity(
-                        main.config().identity().name(),
+                        mainContext.config().identity().name(),
                         data,
                         separateLog,
                         /* wasDataDirDefaulted= */ false,
                         keyspace.clusterId());
-        boolean isMarked = folders.isMarkedForced(keyspace);
-        // The mark of --force-new-cluster makes the replica its group's only member. But a replica
-        // that has never heard from its group must not become an empty keyspace.
-        boolean isForced = isMarked && hasEntries(dir);
-        ServerConfig config = main.config().forKeyspace(identity, keyspace.quotaBytes(), isForced);
+        boolean hasForceMark = folders.isMarkedForced(keyspace);
+        // The mark of --force-new-cluster makes the replica its group's only member. Ignore the
+        // mark if the replica has never received an entry, because the keyspace would then be
+        // empty.
+        boolean forcesNewCluster = hasForceMark && hasEntries(dir);
+        ServerConfig config =
+                mainContext.config().forKeyspace(identity, keyspace.quotaBytes(), forcesNewCluster);
         MemberContext context =
                 new MemberContext(
-                        config, dir, life.disk(), main.clock(), new Metrics(), life.log());
-        Engine engine =
-                new EngineOpener(
+                        config,
+                        dir,
+                        lifecycle.disk(),
+                        mainContext.clock(),
+                        new Metrics(),
+                        lifecycle.log());
+        OpenedStorage engine =
+                new StorageOpener(
                                 config,
-                                shared.engines().options(),
+                                sharedContext.engines().options(),
                                 context.disk(),
                                 context.clock(),
-                                new LogMetrics(context.metrics()),
+                                new WalMetrics(context.metrics()),
                                 context.log())
                         .open(dir, /* plan= */ null, parts);
-        WalMetadata owner = engine.found().metadata();
+        WalMetadata owner = engine.openedLog().metadata();
         if (!owner.equals(new WalMetadata(id, keyspace.clusterId()))) {
             throw new DamageException(
                     "the log in %s belongs to member %s of cluster %s"
@@ -385,18 +407,22 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                     MemberIds.text(owner.memberId()),
                                     MemberIds.text(owner.clusterId())));
         }
-        if (isMarked) {
+        if (hasForceMark) {
             folders.unmarkForced(keyspace);
-            life.log()
+            lifecycle
+                    .log()
                     .warn(
-                            isForced
+                            forcesNewCluster
                                     ? "made this replica the only member of its group"
                                     : "this replica has no data, so it cannot go on without the other members");
         }
-        // join gives the replica its share of the memory and the disk.
+        // This also gives the replica its share of the memory and the disk.
         KeyspacePolicy policy =
-                new KeyspacePolicy(keyspace.clusterId(), shared.engines().join(engine, dir, parts));
-        return new RunningReplica(shared, watchdog, keyspace, context, policy, engine, life, parts);
+                new KeyspacePolicy(
+                        keyspace.clusterId(),
+                        sharedContext.engines().addReplica(engine, dir, parts));
+        return new RunningReplica(
+                sharedContext, watchdog, keyspace, context, policy, engine, lifecycle, parts);
     }
 
     /**
@@ -405,25 +431,26 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      */
     private boolean hasEntries(DataDir dir) throws IOException, StartException {
         // Log the info lines at debug level, because the log is opened again right afterwards.
-        Log quiet = main.log().scoped("data-dir", dir.root().toString(), LogLevel.INFO::equals);
-        OpenedLog found =
+        Log quiet =
+                mainContext.log().scoped("data-dir", dir.root().toString(), LogLevel.INFO::equals);
+        OpenedLog opened =
                 new WalFiles(
-                                main.disk(),
-                                main.clock(),
+                                mainContext.disk(),
+                                mainContext.clock(),
                                 dir,
-                                main.config(),
-                                WalFiles.form(main.config().compat()),
-                                shared.engines().options().wal(),
+                                mainContext.config(),
+                                WalFiles.wireForm(mainContext.config().compat()),
+                                sharedContext.engines().options().wal(),
                                 WalObserver.NONE,
                                 quiet)
                         .open(/* requiredIndex= */ 0);
-        found.log().close();
-        return found.snapshotIndex() > 0 || !found.entries().isEmpty();
+        opened.log().close();
+        return opened.snapshotIndex() > 0 || !opened.entries().isEmpty();
     }
 
     @Override
-    public Set<Long> stored() throws IOException {
-        return folders.stored();
+    public Set<Long> storedClusterIds() throws IOException {
+        return folders.storedClusterIds();
     }
 
     @Override
@@ -437,7 +464,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         try {
             folders.setAside(clusterId);
         } finally {
-            inUse.remove(clusterId);
+            clusterIdsInUse.remove(clusterId);
         }
     }
 
@@ -447,12 +474,12 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         try {
             folders.delete(clusterId);
         } finally {
-            inUse.remove(clusterId);
+            clusterIdsInUse.remove(clusterId);
         }
     }
 
     private void markInUseById(long clusterId) throws IOException {
-        if (!inUse.add(clusterId)) {
+        if (!clusterIdsInUse.add(clusterId)) {
             throw new IOException(
                     "the files of keyspace " + MemberIds.text(clusterId) + " are in use");
         }

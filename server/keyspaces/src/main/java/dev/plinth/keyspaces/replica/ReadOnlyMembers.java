@@ -8,23 +8,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The membership calls that a keyspace offers its clients. It refuses all changes of the members,
- * which follow those of the cluster, and only allows moving the leader.
+ * The membership calls that a keyspace offers its clients. A keyspace has the members of its
+ * cluster, so all changes of the members are refused. Only moving the leader is allowed.
  */
-record ReadOnlyMembers(ClusterCalls real) implements ClusterCalls {
+record ReadOnlyMembers(ClusterCalls delegate) implements ClusterCalls {
     private static <T> CompletionStage<T> refused() {
         return CompletableFuture.failedStage(
-                RefusedException.unmapped(
+                RefusedException.withUnknownStatus(
                         "plinth: a keyspace has the members of its cluster; change them in the main store"));
     }
 
     @Override
-    public CompletionStage<Added> add(List<String> peerUrls, boolean isLearner) {
+    public CompletionStage<AddResult> add(List<String> peerUrls, boolean isLearner) {
         return refused();
     }
 
     @Override
-    public CompletionStage<Added> addLearner(long id, List<String> peerUrls) {
+    public CompletionStage<AddResult> addLearner(long id, List<String> peerUrls) {
         return refused();
     }
 
@@ -55,6 +55,6 @@ record ReadOnlyMembers(ClusterCalls real) implements ClusterCalls {
 
     @Override
     public CompletionStage<Void> transferLeadership(long target) {
-        return real.transferLeadership(target);
+        return delegate.transferLeadership(target);
     }
 }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** A keyspace's running replica on this member. Any thread. */
 public interface Replica extends AutoCloseable {
     /** Why a replica has stopped working by itself. It must then be closed. */
-    record End(Kind kind, String reason) {
+    record StopReason(Kind kind, String reason) {
         /**
          * Damaged files need a new replica. After another failure, the same replica may start
          * again.
@@ -37,11 +37,15 @@ public interface Replica extends AutoCloseable {
     /** Its services, whose membership is read-only. */
     ServiceContext services();
 
-    /** Changes the membership and the leader, which its clients cannot. */
-    ClusterCalls members();
+    /**
+     * The calls that change the group's members and leader. Clients do not get this object, but one
+     * that cannot change the members.
+     */
+    ClusterCalls clusterCalls();
 
     /** The calls that its extensions serve. */
-    Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> addedCalls();
+    Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+            extensionCalls();
 
     DiskWatchdog watchdog();
 
@@ -55,11 +59,12 @@ public interface Replica extends AutoCloseable {
     boolean isElecting();
 
     /**
-     * Says whether a client waits for it. While one does, the other members are asked to start
-     * their replicas first.
+     * Sets whether a client waits for this replica. While one does, the other members are asked to
+     * start their replicas first.
      */
     default void setAwaited(boolean isAwaited) {}
 
+    /** Whether the replica refuses the calls of clients because it is a learner. */
     default boolean refusesAsLearner() {
         return opened().consensus().member().isLearner() && !services().state().servesAsLearner();
     }
@@ -70,25 +75,31 @@ public interface Replica extends AutoCloseable {
     }
 
     /** Why it has stopped working; null while it works. */
-    @Nullable End end();
+    @Nullable StopReason stopReason();
 
     /**
      * Why it should stop although it still works, such as a damaged page or a full disk; null if it
-     * should not. It goes on until the controller calls {@link #endAsWanted}, or until its disk is
-     * about to be full.
+     * should not. It goes on until the controller calls {@link #stopIfStillNeeded}, or until its
+     * disk is about to be full.
      */
-    default @Nullable End wantedEnd() {
+    default @Nullable StopReason pendingStopReason() {
         return null;
     }
 
-    /** Ends it, if it still has a reason. Call this only if its group can do without it. */
-    default void endAsWanted() {}
+    /**
+     * Stops the replica if the reason to stop still holds. Call this only if its group can do
+     * without it.
+     */
+    default void stopIfStillNeeded() {}
 
-    /** Notes why its group cannot do without it. */
-    default void delayEnd(String reason) {}
+    /** Notes why the replica cannot stop yet: why its group cannot do without it. */
+    default void noteStopDelayed(String reason) {}
 
-    /** Tells an operator why it goes on although it should stop; null unless it does. */
-    default @Nullable String endDelay() {
+    /**
+     * Explains to an operator why the replica keeps running although it should stop; null if no
+     * stop is being delayed.
+     */
+    default @Nullable String describeStopDelay() {
         return null;
     }
 
@@ -97,7 +108,7 @@ public interface Replica extends AutoCloseable {
         return false;
     }
 
-    /** Whether it is connected to another replica of its group. */
+    /** Whether it is connected to the replica with this ID. */
     default boolean isInContact(long replicaId) {
         return false;
     }
@@ -105,7 +116,7 @@ public interface Replica extends AutoCloseable {
     /** Proposes an entry that changes nothing, to find out which replicas can store one. */
     default void probe() {}
 
-    /** Follows new settings, such as the quota and the port in its client URLs. */
+    /** Applies new settings, such as the quota and the port in its client URLs. */
     void update(Keyspace keyspace);
 
     /** Stops it, and closes its files. May block. */

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  *     replica's settings, in which the backup and the steward are off. The extensions' agents run
  *     on the shared threads
  * @param fairness schedules the calls of all stores; null if the replicas' calls are not scheduled
- * @param features creates the extension through which the member's own extensions, such as its
- *     backup, cover a replica; it returns null if there is none
+ * @param memberExtensionAdapter connects a replica to the member's own extensions, such as its
+ *     backup. It returns an extension for that replica, or null if none is needed
  */
 public record ReplicaContext(
         MemberContext main,
@@ -37,7 +37,7 @@ public record ReplicaContext(
         SecureRandom random,
         List<ExtensionProvider> extensions,
         @Nullable Fairness fairness,
-        Function<KeyspaceHost, @Nullable MemberExtension> features) {
+        Function<KeyspaceHost, @Nullable MemberExtension> memberExtensionAdapter) {
     /** Creates a context for replicas without backup, audit log and steward. */
     public ReplicaContext(
             MemberContext main,
@@ -67,7 +67,7 @@ public record ReplicaContext(
     }
 
     /** The main store's cluster version; null until its members have agreed on one. */
-    @Nullable CompatVersion version() {
+    @Nullable CompatVersion mainClusterVersion() {
         return CompatVersion.ofCluster(members.get().version());
     }
 }

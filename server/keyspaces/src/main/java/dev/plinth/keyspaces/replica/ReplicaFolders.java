@@ -40,12 +40,13 @@ import org.jspecify.annotations.Nullable;
  *    NAME.CLUSTER.ID/             with --wal-dir, in place of member/wal
  * </pre>
  *
- * <p>One rename of the data directory decides whether a replica exists. A separate log may be on
- * another disk, so it is never renamed: it is made before the replica appears, and deleted after
- * the replica has disappeared.
+ * <p>A replica appears or disappears atomically, by one rename of its data directory. A
+ * <em>separate log</em> is a write-ahead log below {@code --wal-dir}. It may be on another disk, so
+ * it is never renamed: it is made before the replica appears, and deleted after the replica has
+ * disappeared.
  */
 final class ReplicaFolders {
-    private static final String FOLDER = "keyspaces";
+    private static final String ROOT_NAME = "keyspaces";
     private static final String ASIDE = ".aside";
     private static final String TEMPORARY = ".tmp";
     private static final String ID_PREFIX = "replica-";
@@ -56,11 +57,11 @@ final class ReplicaFolders {
      * Matches a folder's name. The groups are NAME.CLUSTER, CLUSTER, and the suffix, which may be
      * empty.
      */
-    private static final Pattern NAME =
+    private static final Pattern FOLDER_NAME =
             Pattern.compile("([-a-z0-9]+\\.([0-9a-f]{1,16}))(|\\.aside|\\.tmp|\\.[0-9a-f]{1,16})");
 
     /** Writes a new replica's durable files into directories that exist. */
-    interface Content {
+    interface ContentWriter {
         void writeTo(DataDir dir) throws IOException, StartException;
     }
 
@@ -73,7 +74,7 @@ final class ReplicaFolders {
 
     private final Disk disk;
     private final Path root;
-    private final Path logs;
+    private final Path logsRoot;
     private final boolean hasSeparateLogs;
     private final Log log;
     private boolean areLeftoversDeleted;
@@ -85,20 +86,20 @@ final class ReplicaFolders {
 
     ReplicaFolders(Disk disk, DataDir main, boolean hasSeparateLogs, Log log) {
         this.disk = disk;
-        this.root = main.root().resolve(FOLDER);
-        this.logs = main.wal().resolve(FOLDER);
+        this.root = main.root().resolve(ROOT_NAME);
+        this.logsRoot = main.wal().resolve(ROOT_NAME);
         this.hasSeparateLogs = hasSeparateLogs;
         this.log = log;
     }
 
     /** Returns the two folders that contain all files of replicas. */
-    static List<Path> parents(DataDir main) {
-        return List.of(main.root().resolve(FOLDER), main.wal().resolve(FOLDER));
+    static List<Path> rootFolders(DataDir main) {
+        return List.of(main.root().resolve(ROOT_NAME), main.wal().resolve(ROOT_NAME));
     }
 
     Path directory(Keyspace keyspace) {
         String name = keyspace.name() + "." + MemberIds.text(keyspace.clusterId());
-        if (!NAME.matcher(name).matches()) {
+        if (!FOLDER_NAME.matcher(name).matches()) {
             throw new IllegalArgumentException("no name for a keyspace: " + keyspace.name());
         }
         return root.resolve(name);
@@ -109,11 +110,13 @@ final class ReplicaFolders {
         Path data = directory(keyspace);
         // Look at the files and not at --wal-dir, because an operator may have changed that flag
         // since the replica was made.
-        return disk.exists(memberDir(data).resolve("wal")) ? null : logOf(name(data), replicaId);
+        return disk.exists(memberDir(data).resolve("wal"))
+                ? null
+                : separateLogPath(name(data), replicaId);
     }
 
-    private Path logOf(String base, long replicaId) {
-        return logs.resolve(base + "." + MemberIds.text(replicaId));
+    private Path separateLogPath(String base, long replicaId) {
+        return logsRoot.resolve(base + "." + MemberIds.text(replicaId));
     }
 
     private static Path memberDir(Path data) {
@@ -125,13 +128,13 @@ final class ReplicaFolders {
     }
 
     /** Returns the ID of the keyspace's replica; empty if it has no data directory. */
-    OptionalLong storedId(Keyspace keyspace) throws IOException, DamageException {
-        syncAndSweep();
+    OptionalLong storedReplicaId(Keyspace keyspace) throws IOException, DamageException {
+        syncAndDeleteLeftovers();
         Path data = directory(keyspace);
         if (!disk.exists(data)) {
             return OptionalLong.empty();
         }
-        OptionalLong id = idIn(data);
+        OptionalLong id = replicaIdIn(data);
         if (id.isEmpty()) {
             throw new DamageException(
                     memberDir(data)
@@ -156,12 +159,12 @@ final class ReplicaFolders {
      * may have been set aside.
      */
     Path separateLog(Path data, long replicaId) {
-        Matcher parts = NAME.matcher(name(data));
-        return logOf(parts.matches() ? parts.group(1) : name(data), replicaId);
+        Matcher parts = FOLDER_NAME.matcher(name(data));
+        return separateLogPath(parts.matches() ? parts.group(1) : name(data), replicaId);
     }
 
     /** Returns the replica ID in a data directory; empty unless it has exactly one ID file. */
-    OptionalLong idIn(Path data) throws IOException {
+    OptionalLong replicaIdIn(Path data) throws IOException {
         List<String> names =
                 namesIn(memberDir(data)).stream().filter(ID_FILE.asMatchPredicate()).toList();
         return names.size() == 1
@@ -173,8 +176,8 @@ final class ReplicaFolders {
      * Returns the cluster IDs of the keyspaces with files, including those that only have files
      * which were set aside.
      */
-    Set<Long> stored() throws IOException {
-        syncAndSweep();
+    Set<Long> storedClusterIds() throws IOException {
+        syncAndDeleteLeftovers();
         return folders(root).stream()
                 .filter(folder -> folder.suffix().isEmpty() || folder.suffix().equals(ASIDE))
                 .map(Folder::clusterId)
@@ -184,9 +187,9 @@ final class ReplicaFolders {
     /**
      * Makes a replica's files in a temporary folder, and then renames that to its data directory.
      */
-    void create(Keyspace keyspace, long replicaId, Content content)
+    void create(Keyspace keyspace, long replicaId, ContentWriter content)
             throws IOException, StartException {
-        syncAndSweep();
+        syncAndDeleteLeftovers();
         Path data = directory(keyspace);
         if (disk.exists(data)) {
             throw new StartException(data + " already exists");
@@ -201,9 +204,9 @@ final class ReplicaFolders {
             // The ID file comes first, because the cleanup after a crash needs it to find a
             // separate log.
             createFile(memberDir(temporary).resolve(ID_PREFIX + MemberIds.text(replicaId)));
-            Path separate = hasSeparateLogs ? logOf(base, replicaId) : null;
+            Path separate = hasSeparateLogs ? separateLogPath(base, replicaId) : null;
             if (separate != null) {
-                createFolder(logs);
+                createFolder(logsRoot);
                 deleteTree(separate);
             }
             DataDir dir = new DataDir(disk, temporary, separate, log);
@@ -227,7 +230,7 @@ final class ReplicaFolders {
      * folder.
      */
     void setAside(long clusterId) throws IOException {
-        syncAndSweep();
+        syncAndDeleteLeftovers();
         for (Folder folder : folders(root)) {
             if (folder.clusterId() == clusterId && folder.suffix().isEmpty()) {
                 Path aside = root.resolve(folder.base() + ASIDE);
@@ -238,7 +241,7 @@ final class ReplicaFolders {
     }
 
     void delete(long clusterId) throws IOException {
-        syncAndSweep();
+        syncAndDeleteLeftovers();
         for (Folder folder : folders(root)) {
             if (folder.clusterId() == clusterId) {
                 renameAndDelete(folder.path(), folder.base());
@@ -246,17 +249,17 @@ final class ReplicaFolders {
         }
         // Any separate logs that remain have lost their data directory, or the ID file that named
         // them.
-        for (Folder folder : folders(logs)) {
+        for (Folder folder : folders(logsRoot)) {
             if (folder.clusterId() == clusterId) {
                 deleteTree(folder.path());
-                disk.syncDirectory(logs);
+                disk.syncDirectory(logsRoot);
             }
         }
     }
 
     /** Deletes one of the {@link #directories} and its log. */
     void delete(Path data) throws IOException {
-        syncAndSweep();
+        syncAndDeleteLeftovers();
         renameAndDelete(data, name(data));
     }
 
@@ -265,7 +268,7 @@ final class ReplicaFolders {
      * applies to each replica exactly once, even if it starts much later.
      */
     void markAllForced() throws IOException {
-        syncAndSweep();
+        syncAndDeleteLeftovers();
         for (Folder folder : folders(root)) {
             if (folder.suffix().isEmpty() && disk.exists(memberDir(folder.path()))) {
                 createFile(memberDir(folder.path()).resolve(FORCE_MARK));
@@ -284,11 +287,11 @@ final class ReplicaFolders {
     }
 
     /**
-     * Syncs the root folder if it may contain a rename that a loss of power could still undo, so
-     * that nobody relies on that rename. The first call also deletes the temporary folders of an
+     * Syncs the root folder if its last rename may not be durable, so that nobody relies on a
+     * rename that a power loss could undo. The first call also deletes the temporary folders of an
      * earlier run.
      */
-    private synchronized void syncAndSweep() throws IOException {
+    private synchronized void syncAndDeleteLeftovers() throws IOException {
         if (!areRenamesDurable && disk.exists(root)) {
             disk.syncDirectory(root);
         }
@@ -332,10 +335,10 @@ final class ReplicaFolders {
         if (!disk.exists(temporary)) {
             return;
         }
-        OptionalLong id = idIn(temporary);
-        if (id.isPresent() && disk.exists(logs)) {
-            deleteTree(logOf(base, id.getAsLong()));
-            disk.syncDirectory(logs);
+        OptionalLong id = replicaIdIn(temporary);
+        if (id.isPresent() && disk.exists(logsRoot)) {
+            deleteTree(separateLogPath(base, id.getAsLong()));
+            disk.syncDirectory(logsRoot);
         }
         deleteTree(temporary);
         disk.syncDirectory(root);
@@ -344,7 +347,7 @@ final class ReplicaFolders {
     private List<Folder> folders(Path parent) throws IOException {
         List<Folder> found = new ArrayList<>();
         for (String name : namesIn(parent)) {
-            Matcher parts = NAME.matcher(name);
+            Matcher parts = FOLDER_NAME.matcher(name);
             if (parts.matches()) {
                 found.add(
                         new Folder(

@@ -15,16 +15,18 @@ import io.grpc.MethodDescriptor;
 import java.util.Map;
 
 /**
- * Presents a replica to its extensions, such as the backup, as if it were a whole member.
+ * Presents a keyspace's replica to its extensions, such as the backup, as if it were a whole
+ * member.
  *
- * @param calls collects the gRPC methods that the extensions add
+ * @param grpcHandlers collects the gRPC methods that the extensions add
  */
 record ReplicaHost(
         OpenedMember opened,
         ConnectedMember member,
         ReplicaNetwork.Attachment network,
-        Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> calls,
-        ReplicaLifecycle life)
+        Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
+                grpcHandlers,
+        ReplicaLifecycle lifecycle)
         implements RunningMember {
     @Override
     public ServiceContext services() {
@@ -50,25 +52,25 @@ record ReplicaHost(
     public void serve(
             MethodDescriptor<StringValue, StringValue> method,
             UnaryHandler.Method<StringValue> handler) {
-        calls.put(method, handler);
+        grpcHandlers.put(method, handler);
     }
 
     @Override
-    public Runnable run(Agent agent) {
-        return member.loops().startOne(agent);
+    public Runnable startAgent(Agent agent) {
+        return member.loops().startAgent(agent);
     }
 
     @Override
     public void startAgain(boolean isRepair) {
         // A replica cannot restart the process. It ends, and the controller repairs it or starts it
         // again.
-        life.end(
-                isRepair ? Replica.End.Kind.DAMAGED : Replica.End.Kind.FAILED,
+        lifecycle.markStopped(
+                isRepair ? Replica.StopReason.Kind.DAMAGED : Replica.StopReason.Kind.FAILED,
                 isRepair ? "its files need a repair" : "it has asked for a new start");
     }
 
     @Override
     public void fail(Throwable cause) {
-        life.end(Replica.End.Kind.FAILED, String.valueOf(cause.getMessage()));
+        lifecycle.markStopped(Replica.StopReason.Kind.FAILED, String.valueOf(cause.getMessage()));
     }
 }

@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.replica;
 
-import dev.plinth.keyspaces.replica.Replica.End;
+import dev.plinth.keyspaces.replica.Replica.StopReason;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.observability.Log;
@@ -13,17 +13,17 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records whether a replica is announced (ready to serve clients), is closing, or has ended by
- * itself. Until it closes, this class tells the controller of each change. It also has the
- * replica's log and its {@link FencedDisk}, because it is created before the other parts. Any
- * thread.
+ * Records whether a replica is announced (ready to serve clients), is closing, or has stopped by
+ * itself. Until the replica closes, this class tells the controller of each change. It is created
+ * before the replica's other parts, so it also holds the logger and the {@link FencedDisk}, which
+ * blocks all writes after a failure. Any thread.
  */
 final class ReplicaLifecycle {
     private final FencedDisk disk;
     private final Runnable onChange;
     private final Log log;
     private final LogRateLimiter infoLineLimit;
-    private final AtomicReference<@Nullable End> end = new AtomicReference<>();
+    private final AtomicReference<@Nullable StopReason> stopReason = new AtomicReference<>();
     private volatile Runnable refuseRequests = () -> {};
     private volatile boolean isAnnounced;
     private volatile boolean isClosing;
@@ -43,18 +43,24 @@ final class ReplicaLifecycle {
                                 "keyspace",
                                 keyspace,
                                 this::isRoutine,
-                                message -> warnings.isSurplus(keyspace, message));
+                                message -> warnings.countAndCheckExceeded(keyspace, message));
     }
 
     /**
-     * Whether a line is only worth logging at debug level. That holds for info lines during the
-     * start and the closing, because hundreds of replicas start and stop at once, and for info
-     * lines beyond a rate limit, because a tenant can cause one with each call. It holds for all
-     * lines while a failed replica closes, because each part that cannot write then complains.
+     * Whether a line is only worth logging at debug level. There are three cases:
+     *
+     * <ul>
+     *   <li>info lines during the start and the closing, because hundreds of replicas start and
+     *       stop at once;
+     *   <li>info lines beyond a rate limit, because a tenant can cause one with each call;
+     *   <li>all lines while a failed replica closes, because each part that cannot write then
+     *       complains.
+     * </ul>
      */
     private boolean isRoutine(LogLevel level) {
         return (isClosing && hasFailed)
-                || (level == LogLevel.INFO && (isClosing || !isAnnounced || !infoLineLimit.take()));
+                || (level == LogLevel.INFO
+                        && (isClosing || !isAnnounced || !infoLineLimit.tryAcquire()));
     }
 
     FencedDisk disk() {
@@ -73,33 +79,33 @@ final class ReplicaLifecycle {
         refuseRequests = action;
     }
 
-    void changed() {
+    void notifyController() {
         if (!isClosing) {
             onChange.run();
         }
     }
 
-    void announced() {
+    void markAnnounced() {
         isAnnounced = true;
-        changed();
+        notifyController();
     }
 
     boolean isAnnounced() {
         return isAnnounced;
     }
 
-    void closing() {
+    void markClosing() {
         isClosing = true;
     }
 
-    @Nullable End end() {
-        return end.get();
+    @Nullable StopReason stopReason() {
+        return stopReason.get();
     }
 
     /** Records why the replica has ended. Only the first call counts. */
-    void end(End.Kind kind, String reason) {
-        if (end.compareAndSet(null, new End(kind, reason))) {
-            changed();
+    void markStopped(StopReason.Kind kind, String reason) {
+        if (stopReason.compareAndSet(null, new StopReason(kind, reason))) {
+            notifyController();
         }
     }
 
@@ -117,13 +123,13 @@ final class ReplicaLifecycle {
                     agent);
         }
         hasFailed = true;
-        end(
-                isDamage(cause) ? End.Kind.DAMAGED : End.Kind.FAILED,
+        markStopped(
+                isDamage(cause) ? StopReason.Kind.DAMAGED : StopReason.Kind.FAILED,
                 agent + ": " + Objects.requireNonNullElse(cause.getMessage(), cause.toString()));
         refuseRequests.run();
     }
 
     private static boolean isDamage(Throwable cause) {
-        return DamageException.inDatabase(cause) != null || Lifecycle.hasLostEntries(cause);
+        return DamageException.findDatabaseDamage(cause) != null || Lifecycle.hasLostEntries(cause);
     }
 }

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.replica;
 
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
@@ -38,5 +38,6 @@ public interface ReplicaNetwork {
      *
      * @param parts detaches the replica when it stops
      */
-    Attachment attach(MemberContext around, Engine engine, MemberCore core, RunningParts parts);
+    Attachment attach(
+            MemberContext context, OpenedStorage engine, MemberCore core, RunningParts parts);
 }

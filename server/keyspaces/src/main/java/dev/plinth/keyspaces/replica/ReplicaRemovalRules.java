@@ -7,34 +7,34 @@ import java.util.function.LongPredicate;
 
 /**
  * Decides whether a keyspace's group keeps enough working voters if a replica is removed or stops.
- * All callers use these rules for that question, so the check before a member's removal agrees with
- * the leaders that carry it out. Callers may add conditions of their own. Which replicas should go
- * is a question for {@code GroupPlanner}.
+ * The check before a member's removal uses these rules, and so do the leaders that then remove its
+ * replicas, so the two agree. Callers may add conditions of their own. {@code GroupPlanner} decides
+ * which replicas should go.
  *
  * @param voters the replica IDs of the group's voters
- * @param counts tests whether a replica counts as working. Each caller has its own evidence for
+ * @param isWorking tests whether a replica counts as working. Each caller has its own evidence for
  *     that. A silent replica must never count, or a partition could cost a keyspace its last copy
  */
-public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate counts) {
+public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate isWorking) {
     /**
-     * Whether the group's leader may remove a voter or a learner now. The leader counts a replica
-     * as working if that has just stored one of its entries.
+     * Whether the group's leader may remove a voter or a learner now. Here, a working replica is
+     * one that has just stored an entry from that leader.
      */
     public boolean mayRemove(long replicaId) {
         return voters.contains(replicaId)
                 ? Quorum.survivesRemoval(
-                        voters.size(), othersCounted(replicaId), counts.test(replicaId))
-                : Quorum.isMajority(voters, counts);
+                        voters.size(), otherWorkingVoters(replicaId), isWorking.test(replicaId))
+                : Quorum.isMajority(voters, isWorking);
     }
 
     /**
-     * Whether the removal of a member may begin. This predicts {@link #mayRemove} without waking
-     * the group, so the caller counts the replicas that have caught up according to the members'
+     * Whether the removal of a member may begin. This predicts {@link #mayRemove} without waking an
+     * idle group. So here, a working replica is one that has caught up according to the members'
      * reports. A learner's removal may always begin, since no majority depends on it.
      */
     public boolean mayRemoveMember(long memberId) {
         return voters.stream()
-                .filter(id -> ReplicaIds.isOn(id, memberId))
+                .filter(id -> ReplicaIds.isOnMember(id, memberId))
                 .allMatch(this::mayRemove);
     }
 
@@ -43,15 +43,15 @@ public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate counts)
      * or give up its files, because it stays in the group and cannot help to commit its own
      * removal.
      *
-     * <p>A caller that wants to stop the replica counts those that have just stored an entry. A
-     * caller that wants to give up the files of a closed one counts those that report the same
+     * <p>Before a running replica stops, the working replicas are those that have just stored an
+     * entry. Before a closed replica gives up its files, they are those that report the same
      * leader.
      */
     public boolean isDispensable(long replicaId) {
-        return Quorum.isMajority(othersCounted(replicaId), voters.size());
+        return Quorum.isMajority(otherWorkingVoters(replicaId), voters.size());
     }
 
-    private long othersCounted(long replicaId) {
-        return voters.stream().filter(id -> id != replicaId && counts.test(id)).count();
+    private long otherWorkingVoters(long replicaId) {
+        return voters.stream().filter(id -> id != replicaId && isWorking.test(id)).count();
     }
 }

@@ -9,26 +9,27 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes and opens this member's replicas. The methods block, and may run at the same time for
- * different keyspaces. After a crash in one of them, the files are either whole or absent.
+ * Creates and opens this member's replicas of keyspaces. The methods block, and may run at the same
+ * time for different keyspaces. After a crash in one of them, the files are either whole or absent.
  */
 public interface Replicas {
     /**
-     * Founds a keyspace's raft group: makes the durable files of its first replica, which is its
-     * only voter.
+     * Creates the durable files of a keyspace's first replica, the <em>founder</em>. It starts as
+     * the only voter of the keyspace's raft group.
      *
      * @param snapshot a file from {@code snapshot save} with the first content; null for none
      */
-    void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot) throws StartException;
+    void createFounderFiles(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
+            throws StartException;
 
     /** Makes the durable, empty files of a replica that the group's leader will add. */
-    void prepare(Keyspace keyspace, long replicaId) throws StartException;
+    void createEmptyFiles(Keyspace keyspace, long replicaId) throws StartException;
 
     /**
      * Returns the ID of the replica whose files this member has for the keyspace; empty if there
      * are no files.
      */
-    OptionalLong storedId(Keyspace keyspace) throws StartException;
+    OptionalLong storedReplicaId(Keyspace keyspace) throws StartException;
 
     /**
      * Checks that a closed replica has a log, and that its database opens. It changes nothing, and
@@ -47,7 +48,7 @@ public interface Replicas {
     Replica open(Keyspace keyspace, Runnable onChange) throws StartException;
 
     /** The cluster IDs of all keyspaces that have files here. */
-    Set<Long> stored() throws IOException;
+    Set<Long> storedClusterIds() throws IOException;
 
     /** The data directory, whether it exists or not. */
     Path directory(Keyspace keyspace);

@@ -6,9 +6,9 @@ import dev.plinth.server.agent.AgentRunner;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.ConnectedMember;
 import dev.plinth.server.boot.MemberAssembly;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.KeyspaceHost;
@@ -48,9 +48,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements {@link Replica}. It builds the replica like a member, with a {@link MemberAssembly},
- * but on the shared threads and links. It adds what only replicas do, such as stopping for damage
- * or a full disk.
+ * Runs this member's {@link Replica} of one keyspace. It builds the replica like a member, with a
+ * {@link MemberAssembly}, but on the threads and peer connections that all keyspaces share. It adds
+ * what only replicas do, such as stopping for damage or a full disk.
+ *
+ * <p>A replica is <em>announced</em> once it has made itself known to its raft group.
  */
 final class RunningReplica implements Replica {
     static final String NO_ROOM =
@@ -58,26 +60,26 @@ final class RunningReplica implements Replica {
 
     private static final long DAMAGE_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    private final ReplicaLifecycle life;
+    private final ReplicaLifecycle lifecycle;
     private final RunningParts parts;
-    private final List<ListenUrl> advertised;
-    private final List<ListenUrl> listening;
+    private final List<ListenUrl> advertisedUrls;
+    private final List<ListenUrl> listenUrls;
     private final List<MemberExtension> extensions;
-    private final OpenedMember opened;
-    private final GroupSettings settings;
+    private final OpenedMember openedMember;
+    private final GroupSettingsPublisher settingsPublisher;
     private final ConnectedMember member;
     private final DiskWatchdog watchdog;
     private final ReplicaNetwork.Attachment network;
     private final PeerTransport transport;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
-            addedCalls = new LinkedHashMap<>();
-    private final AtomicBoolean areExtensionsTold = new AtomicBoolean();
+            extensionCalls = new LinkedHashMap<>();
+    private final AtomicBoolean isAnnouncedToExtensions = new AtomicBoolean();
     private volatile boolean isActive;
     private volatile boolean isKnownToGroup;
     private volatile boolean leavesRepairToExtension;
     private volatile boolean lacksRoom;
-    private volatile @Nullable End wantedEnd;
-    private volatile @Nullable String endDelay;
+    private volatile @Nullable StopReason pendingStopReason;
+    private volatile @Nullable String stopDelayReason;
 
     /** The replica as the member's extensions see it. */
     private final class Host implements KeyspaceHost {
@@ -106,77 +108,85 @@ final class RunningReplica implements Replica {
     /**
      * Starts the replica.
      *
-     * @param parts already closes the engine. The caller closes it if this fails
+     * @param parts the components to close when the replica stops, which already include the
+     *     storage. The caller closes them if this fails
      */
     RunningReplica(
             ReplicaContext shared,
-            SharedWatchdog disk,
+            SharedWatchdog sharedWatchdog,
             Keyspace keyspace,
             MemberContext context,
             StorePolicy policy,
-            Engine engine,
-            ReplicaLifecycle life,
+            OpenedStorage storage,
+            ReplicaLifecycle lifecycle,
             RunningParts parts)
             throws StartException {
-        this.life = life;
+        this.lifecycle = lifecycle;
         this.parts = parts;
-        advertised = shared.main().config().cluster().advertiseClient();
-        listening = shared.main().config().listeners().client();
+        advertisedUrls = shared.main().config().cluster().advertiseClient();
+        listenUrls = shared.main().config().listeners().client();
         isActive = keyspace.state() == Keyspace.State.ACTIVE;
         extensions = extensions(shared.extensions(), context);
-        MemberExtension features = shared.features().apply(new Host(keyspace.name()));
-        if (features != null) {
-            extensions.add(features);
+        MemberExtension adapter = shared.memberExtensionAdapter().apply(new Host(keyspace.name()));
+        if (adapter != null) {
+            extensions.add(adapter);
         }
-        MemberThreads threads = shared.threads().open(parts, life::agentFailed, context.log());
-        BackendSlot backend = engine.backend();
+        MemberThreads threads = shared.threads().open(parts, lifecycle::agentFailed, context.log());
+        BackendSlot backend = storage.backend();
         // A defragmentation must stop before the tasks are cancelled, because an interrupt does not
         // end it.
         parts.onClose("defragmentation", () -> backend.get().stopDefragmentation());
-        MemberAssembly wired =
+        MemberAssembly assembly =
                 new MemberAssembly(
                         context,
                         policy,
-                        engine,
+                        storage,
                         threads,
                         shared.random(),
                         parts,
-                        () -> life.end(End.Kind.REMOVED, "its group has removed it"));
-        opened = wired.files();
-        disk.watch(opened);
-        watchdog = wired.watchdog().or(disk);
-        Consensus consensus = opened.consensus();
-        life.refuseRequestsWith(consensus::close);
+                        () ->
+                                lifecycle.markStopped(
+                                        StopReason.Kind.REMOVED, "its group has removed it"));
+        openedMember = assembly.openedMember();
+        sharedWatchdog.watch(openedMember);
+        watchdog = assembly.watchdog().or(sharedWatchdog);
+        Consensus consensus = openedMember.consensus();
+        lifecycle.refuseRequestsWith(consensus::close);
         for (MemberExtension each : extensions) {
-            each.opened(opened);
+            each.opened(openedMember);
         }
 
-        settings = new GroupSettings(consensus.member(), context, shared::version, this::announced);
-        AgentRunner.Driver publisher = threads.agents().drive(settings, AgentRunner.Work.UPKEEP);
-        settings.wakeWith(publisher::wake);
-        settings.publish(ClientUrls.of(keyspace.address(), advertised, listening));
-        consensus.onStatus(this::changed);
-        opened.membership().onChange(this::changed);
+        settingsPublisher =
+                new GroupSettingsPublisher(
+                        consensus.member(), context, shared::mainClusterVersion, this::onAnnounced);
+        AgentRunner.Driver publisherDriver =
+                threads.agents().newDriver(settingsPublisher, AgentRunner.Work.UPKEEP);
+        settingsPublisher.wakeWith(publisherDriver::wake);
+        settingsPublisher.setClientUrls(
+                ClientUrls.of(keyspace.address(), advertisedUrls, listenUrls));
+        consensus.onStatus(this::onGroupChanged);
+        openedMember.membership().onChange(this::onGroupChanged);
         startFiller(threads.agents());
 
-        network = shared.network().attach(context, wired.engine(), wired.core(), parts);
+        network = shared.network().attach(context, assembly.engine(), assembly.core(), parts);
         transport = network.transport();
         member =
-                wired.connect(
+                assembly.startLoops(
                         new ConnectedMember.Peers(
                                 transport,
                                 network.dialer(),
                                 () -> CompletableFuture.completedStage(Set.of())),
                         ReadOnlyMembers::new,
                         () ->
-                                life.end(
-                                        End.Kind.DAMAGED,
+                                lifecycle.markStopped(
+                                        StopReason.Kind.DAMAGED,
                                         "a damaged page keeps it from installing its leader's snapshot"));
         Fairness fairness = shared.fairness();
         if (fairness != null) {
-            member.share(fairness, keyspace.name(), parts);
+            member.joinFairScheduler(fairness, keyspace.name(), parts);
         }
-        ReplicaHost host = new ReplicaHost(opened, member, network, addedCalls, life);
+        ReplicaHost host =
+                new ReplicaHost(openedMember, member, network, extensionCalls, lifecycle);
         for (MemberExtension each : extensions) {
             each.attach(host);
         }
@@ -190,8 +200,8 @@ final class RunningReplica implements Replica {
             consensus.shortenFirstElection();
         }
         consensus.begin();
-        publisher.start();
-        parts.onClose(settings.name(), publisher);
+        publisherDriver.start();
+        parts.onClose(settingsPublisher.name(), publisherDriver);
         for (MemberExtension each : extensions) {
             parts.onClose("extension", () -> each.stopping(/* isSignalled= */ false));
         }
@@ -214,12 +224,13 @@ final class RunningReplica implements Replica {
         return made;
     }
 
+    /** Starts the agent that fills the log's next segment with zeros in advance. */
     private void startFiller(AgentRunner agents) {
-        WriteAheadLog wal = opened.wal();
+        WriteAheadLog wal = openedMember.wal();
         if (wal != null) {
             FillerAgent filler = new FillerAgent(wal);
-            AgentRunner.Driver driver = agents.drive(filler, AgentRunner.Work.COMMIT);
-            filler.onWork(driver::wake);
+            AgentRunner.Driver driver = agents.newDriver(filler, AgentRunner.Work.COMMIT);
+            filler.setWakeUp(driver::wake);
             driver.start();
             parts.onClose(filler.name(), driver);
         }
@@ -230,7 +241,8 @@ final class RunningReplica implements Replica {
      * because only the leader decides on them.
      */
     private void servePeers() {
-        LeaseEndpoint leases = new LeaseEndpoint(opened.consensus().member(), member.localLeases());
+        LeaseEndpoint leases =
+                new LeaseEndpoint(openedMember.consensus().member(), member.localLeases());
         network.serve(PeerRoute.LEASES, leases);
         network.serve(PeerRoute.LEASES_INTERNAL, leases);
         network.serve(PeerRoute.HASH, member.hashEndpoint());
@@ -238,77 +250,80 @@ final class RunningReplica implements Replica {
 
     private void startTimers(AgentRunner agents) {
         Timers timers = member.timers();
-        Clock clock = opened.around().clock();
+        Clock clock = openedMember.context().clock();
         timers.every(
                 TimeUnit.SECONDS.toNanos(1),
-                () -> opened.consensus().expire(clock.monotonicNanos()));
+                () -> openedMember.consensus().expireRequests(clock.monotonicNanos()));
         timers.every(DAMAGE_CHECK_NANOS, this::checkDamageAndRoom);
-        AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
+        AgentRunner.Driver driver = agents.newDriver(timers, AgentRunner.Work.UPKEEP);
         timers.quiesceWhenIdle(clusterId(), driver::wake);
         driver.start();
         parts.onClose(timers.name(), driver);
     }
 
     /**
-     * Tells the controller if the replica should stop. It must not stop by itself: that could cost
-     * the group its quorum, which a repair needs too. So until the other replicas have a quorum,
-     * this one serves what it can, like a damaged member. The exception is a disk that is about to
-     * be full, because that would stop all stores of this member.
+     * Tells the controller if the replica should stop. The replica must not stop by itself: that
+     * could cost the group its quorum, which a repair needs too. So it serves what it can until the
+     * other replicas have a quorum without it. It stops at once only if the disk is about to be
+     * full, because a full disk would stop all stores of this member.
      */
     private void checkDamageAndRoom() {
-        // A replica must apply every entry, so only its end keeps it from filling the disk.
+        // A replica must apply every entry, so only stopping it keeps it from filling the disk.
         DiskQuota disk = services().memory().quotas().disk();
         lacksRoom = disk.mustStop();
         if (lacksRoom && disk.isCritical()) {
             disk.keepStopped();
-            life.end(End.Kind.FAILED, NO_ROOM);
+            lifecycle.markStopped(StopReason.Kind.FAILED, NO_ROOM);
             return;
         }
-        End found = findReasonToEnd();
-        if (found != null && found.kind() == End.Kind.DAMAGED) {
-            settings.wake();
+        StopReason found = findStopReason();
+        // A damaged replica may never apply the entry that announces it. Wake the publisher, so
+        // that it announces the replica without waiting for that.
+        if (found != null && found.kind() == StopReason.Kind.DAMAGED) {
+            settingsPublisher.wake();
         }
-        if (!Objects.equals(found, wantedEnd)) {
-            endDelay = null;
-            wantedEnd = found;
-            life.changed();
+        if (!Objects.equals(found, pendingStopReason)) {
+            stopDelayReason = null;
+            pendingStopReason = found;
+            lifecycle.notifyController();
         }
     }
 
-    private @Nullable End findReasonToEnd() {
-        String stall = opened.consensus().member().damage();
-        if (stall != null) {
-            return new End(End.Kind.DAMAGED, stall);
+    private @Nullable StopReason findStopReason() {
+        String damage = openedMember.consensus().member().damage();
+        if (damage != null) {
+            return new StopReason(StopReason.Kind.DAMAGED, damage);
         }
         if (!leavesRepairToExtension && hasDamagedPage()) {
-            return new End(End.Kind.DAMAGED, "a page of its database is damaged");
+            return new StopReason(StopReason.Kind.DAMAGED, "a page of its database is damaged");
         }
-        return lacksRoom ? new End(End.Kind.FAILED, NO_ROOM) : null;
+        return lacksRoom ? new StopReason(StopReason.Kind.FAILED, NO_ROOM) : null;
     }
 
     @Override
-    public @Nullable End wantedEnd() {
-        return wantedEnd;
+    public @Nullable StopReason pendingStopReason() {
+        return pendingStopReason;
     }
 
     @Override
-    public void endAsWanted() {
-        End found = findReasonToEnd();
+    public void stopIfStillNeeded() {
+        StopReason found = findStopReason();
         if (found == null) {
             return;
         }
-        if (found.kind() == End.Kind.FAILED) {
+        if (found.kind() == StopReason.Kind.FAILED) {
             services().memory().quotas().disk().keepStopped();
         }
-        life.end(found.kind(), found.reason());
+        lifecycle.markStopped(found.kind(), found.reason());
     }
 
     @Override
-    public void delayEnd(String reason) {
-        End wanted = wantedEnd;
-        if (wanted != null && !reason.equals(endDelay)) {
-            endDelay = reason;
-            life.log()
+    public void noteStopDelayed(String reason) {
+        StopReason wanted = pendingStopReason;
+        if (wanted != null && !reason.equals(stopDelayReason)) {
+            stopDelayReason = reason;
+            lifecycle
+                    .log()
                     .warn(
                             "the replica should stop, but its keyspace needs it",
                             "cause",
@@ -319,16 +334,16 @@ final class RunningReplica implements Replica {
     }
 
     @Override
-    public @Nullable String endDelay() {
-        String reason = endDelay;
-        return reason == null || wantedEnd == null
+    public @Nullable String describeStopDelay() {
+        String reason = stopDelayReason;
+        return reason == null || pendingStopReason == null
                 ? null
                 : "its replica should stop, but the keyspace needs it: " + reason;
     }
 
     @Override
     public boolean isStalled() {
-        return opened.consensus().member().damage() != null;
+        return openedMember.consensus().member().damage() != null;
     }
 
     @Override
@@ -336,50 +351,52 @@ final class RunningReplica implements Replica {
         return replicaId == id() || transport.connectedSinceNanos(replicaId).isPresent();
     }
 
+    /** Proposes a log entry without effect, to test which replicas can store entries. */
     @Override
     public void probe() {
-        // The members' reports show the result, also to a replica that applies nothing.
-        var _ = new InternalProposer(opened.consensus().member()).probe();
+        // The result is not needed: the members' reports show which replicas have stored the probe.
+        // That works even if this replica applies no entries.
+        var _ = new InternalProposer(openedMember.consensus().member()).probe();
     }
 
-    private void changed() {
-        settings.wake();
-        life.changed();
+    private void onGroupChanged() {
+        settingsPublisher.wake();
+        lifecycle.notifyController();
     }
 
-    private void announced() {
+    private void onAnnounced() {
         isKnownToGroup = true;
-        tellExtensions();
-        life.announced();
+        announceToExtensionsIfActive();
+        lifecycle.markAnnounced();
     }
 
     /**
      * Announces the replica to its extensions, but only once the keyspace is active. A creation may
      * still be given up, and during a restore the old group still serves.
      */
-    private void tellExtensions() {
-        if (isKnownToGroup && isActive && !areExtensionsTold.getAndSet(true)) {
+    private void announceToExtensionsIfActive() {
+        if (isKnownToGroup && isActive && !isAnnouncedToExtensions.getAndSet(true)) {
             extensions.forEach(MemberExtension::announced);
         }
     }
 
     void mainVersionChanged() {
-        settings.wake();
+        settingsPublisher.wake();
     }
 
     @Override
     public long clusterId() {
-        return opened.membership().clusterId();
+        return openedMember.membership().clusterId();
     }
 
     @Override
     public long id() {
-        return opened.membership().localId();
+        return openedMember.membership().localId();
     }
 
     @Override
     public OpenedMember opened() {
-        return opened;
+        return openedMember;
     }
 
     @Override
@@ -388,14 +405,14 @@ final class RunningReplica implements Replica {
     }
 
     @Override
-    public ClusterCalls members() {
-        return member.members();
+    public ClusterCalls clusterCalls() {
+        return member.membershipCalls();
     }
 
     @Override
     public Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
-            addedCalls() {
-        return Collections.unmodifiableMap(addedCalls);
+            extensionCalls() {
+        return Collections.unmodifiableMap(extensionCalls);
     }
 
     @Override
@@ -405,18 +422,18 @@ final class RunningReplica implements Replica {
 
     @Override
     public boolean hasDamagedPage() {
-        return opened.pageDamage().pages() > 0;
+        return openedMember.pageDamage().pageCount() > 0;
     }
 
     @Override
     public boolean isAnnounced() {
-        return life.isAnnounced();
+        return lifecycle.isAnnounced();
     }
 
     @Override
     public boolean isElecting() {
-        List<Long> voters = opened.membership().view().confState().voters();
-        return opened.consensus().member().leaderId() == 0
+        List<Long> voters = openedMember.membership().view().confState().voters();
+        return openedMember.consensus().member().leaderId() == 0
                 && Quorum.isMajority(voters, this::isInContact);
     }
 
@@ -426,21 +443,22 @@ final class RunningReplica implements Replica {
     }
 
     @Override
-    public @Nullable End end() {
-        return life.end();
+    public @Nullable StopReason stopReason() {
+        return lifecycle.stopReason();
     }
 
     @Override
     public void update(Keyspace keyspace) {
         isActive = keyspace.state() == Keyspace.State.ACTIVE;
-        tellExtensions();
-        opened.quota().limitTo(keyspace.quotaBytes());
-        settings.publish(ClientUrls.of(keyspace.address(), advertised, listening));
+        announceToExtensionsIfActive();
+        openedMember.quota().limitTo(keyspace.quotaBytes());
+        settingsPublisher.setClientUrls(
+                ClientUrls.of(keyspace.address(), advertisedUrls, listenUrls));
     }
 
     @Override
     public void close() {
-        life.closing();
+        lifecycle.markClosing();
         parts.close();
     }
 }

@@ -12,19 +12,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Detects that the disk hangs, by watching the syncs of the logs of all stores of a member. The
- * stores share a disk, and an idle store has no write of its own that would show that the disk
- * hangs. A slow sync no longer counts once a sync that began clearly later has ended: the trouble
- * is then that of one store, and must not make the member unhealthy for the others. Any thread.
+ * stores share a disk, so an idle store can learn of a hang from the others' writes. A slow sync is
+ * ignored if another sync began clearly later and has already ended. The disk then works, and one
+ * store's trouble must not make the member unhealthy for the others. Any thread.
  */
 final class SharedWatchdog implements DiskWatchdog {
     /**
-     * How long a result is reused. A status report calls {@link #complaint} once for each keyspace,
-     * and it would be too slow to look at all logs each time.
+     * How long a result is reused. A status report calls {@link #stallReason} once for each
+     * keyspace, and it would be too slow to look at all logs each time.
      */
     private static final long CACHE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Clock clock;
-    private final long limitNanos;
+    private final long syncNanosMax;
     private final Set<WriteAheadLog> logs = ConcurrentHashMap.newKeySet();
 
     // Guarded by this.
@@ -34,11 +34,11 @@ final class SharedWatchdog implements DiskWatchdog {
     /**
      * Creates a watchdog that watches no log yet.
      *
-     * @param limitNanos how long a sync may take
+     * @param syncNanosMax how long a sync may take
      */
-    SharedWatchdog(Clock clock, long limitNanos) {
+    SharedWatchdog(Clock clock, long syncNanosMax) {
         this.clock = clock;
-        this.limitNanos = limitNanos;
+        this.syncNanosMax = syncNanosMax;
         this.cachedAtNanos = clock.monotonicNanos() - CACHE_NANOS;
     }
 
@@ -56,13 +56,13 @@ final class SharedWatchdog implements DiskWatchdog {
      * not name the store.
      */
     @Override
-    public synchronized @Nullable String complaint() {
+    public synchronized @Nullable String stallReason() {
         long now = clock.monotonicNanos();
         if (now - cachedAtNanos >= CACHE_NANOS) {
             cachedAtNanos = now;
             cachedStallNanos = longestStallNanos();
         }
-        return cachedStallNanos < limitNanos
+        return cachedStallNanos < syncNanosMax
                 ? null
                 : "this member's disk hangs: the sync of a log has been running for "
                         + GoDuration.format(cachedStallNanos);
@@ -70,19 +70,18 @@ final class SharedWatchdog implements DiskWatchdog {
 
     /** Returns how long the oldest running sync that still counts has taken; 0 if there is none. */
     private long longestStallNanos() {
-        // Of the syncs that have ended in any log, take the one that began last, and how long ago
-        // it began.
-        long lastEndedAgeNanos =
+        // How long ago the newest finished sync of any log began.
+        long newestFinishedAgeNanos =
                 logs.stream()
                         .mapToLong(WriteAheadLog::lastCommitAgeNanos)
                         .min()
                         .orElse(Long.MAX_VALUE);
-        // Ignore a running sync if that ended one began at least half the limit later. The margin
-        // is needed because a disk that begins to hang may still complete a sync that came a moment
-        // later.
+        // Ignore a running sync if the finished sync began at least half the limit after it. The
+        // margin is needed because a disk that begins to hang may still complete a sync that came a
+        // moment later.
         return logs.stream()
                 .mapToLong(WriteAheadLog::commitRunningNanos)
-                .filter(runningNanos -> runningNanos - limitNanos / 2 < lastEndedAgeNanos)
+                .filter(runningNanos -> runningNanos - syncNanosMax / 2 < newestFinishedAgeNanos)
                 .max()
                 .orElse(0);
     }

@@ -60,7 +60,7 @@ final class SnapshotCheck {
     private double indexBytes;
 
     /**
-     * Creates a check with the limits of memory, of which 0 means no limit.
+     * Creates a check with the given memory limits. 0 means no limit.
      *
      * @param settingsBytesMax the limit for users, roles and prefix quotas
      */
@@ -87,18 +87,25 @@ final class SnapshotCheck {
                     }
                 });
         try {
-            visit(read, SchemaBucket.AUTH, this::copyValue);
+            visit(read, SchemaBucket.AUTH, this::checkSizeAndCopyValue);
             visit(read, SchemaBucket.META, this::checkMeta);
-            visit(read, SchemaBucket.AUTH_ROLES, at -> auth.addRole(at.keyBytes(), copyValue(at)));
-            visit(read, SchemaBucket.AUTH_USERS, at -> auth.addUser(copyValue(at)));
+            visit(
+                    read,
+                    SchemaBucket.AUTH_ROLES,
+                    cursor -> auth.addRole(cursor.keyBytes(), checkSizeAndCopyValue(cursor)));
+            visit(
+                    read,
+                    SchemaBucket.AUTH_USERS,
+                    cursor -> auth.addUser(checkSizeAndCopyValue(cursor)));
             visit(read, SchemaBucket.LEASE, this::countLease);
             visit(read, SchemaBucket.KEY, this::countRevision);
         } catch (StoreCorruptedException | IllegalStateException e) {
             throw new IllegalArgumentException("it is damaged: " + e.getMessage(), e);
         }
-        requireSettings(auth.bytes() + Math.max(0, quotaKeyBytes));
-        require(leaseBytes + Math.max(0, leasedKeyBytes), leaseBytesMax, "leases and their keys");
-        require((long) indexBytes, indexBytesMax, "keys and revisions");
+        requireSettingsFit(auth.bytes() + Math.max(0, quotaKeyBytes));
+        requireWithinLimit(
+                leaseBytes + Math.max(0, leasedKeyBytes), leaseBytesMax, "leases and their keys");
+        requireWithinLimit((long) indexBytes, indexBytesMax, "keys and revisions");
     }
 
     private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> visitor) {
@@ -114,39 +121,40 @@ final class SnapshotCheck {
             visitor.accept(cursor);
             // Test the limit after each entry, because this check itself keeps the names of the
             // roles in memory.
-            requireSettings(auth.bytes());
+            requireSettingsFit(auth.bytes());
         }
     }
 
-    private byte[] copyValue(Cursor at) {
-        requireSettings(at.value().byteSize());
-        return at.value().toArray(ValueLayout.JAVA_BYTE);
+    private byte[] checkSizeAndCopyValue(Cursor cursor) {
+        requireSettingsFit(cursor.value().byteSize());
+        return cursor.value().toArray(ValueLayout.JAVA_BYTE);
     }
 
-    private void checkMeta(Cursor at) {
-        byte[] value = copyValue(at);
-        if (Arrays.equals(at.keyBytes(), MetaKeys.finishedCompactRevision())
-                || Arrays.equals(at.keyBytes(), MetaKeys.scheduledCompactRevision())) {
+    private void checkMeta(Cursor cursor) {
+        byte[] value = checkSizeAndCopyValue(cursor);
+        if (Arrays.equals(cursor.keyBytes(), MetaKeys.finishedCompactRevision())
+                || Arrays.equals(cursor.keyBytes(), MetaKeys.scheduledCompactRevision())) {
             // This throws if the value is not a revision.
             var _ = RevisionKey.mainOf(value);
         }
     }
 
-    private void countLease(Cursor at) {
-        var _ = LeaseRecord.decode(copyValue(at));
+    private void countLease(Cursor cursor) {
+        var _ = LeaseRecord.decode(checkSizeAndCopyValue(cursor));
         leaseBytes += Lessor.LEASE_BYTES;
     }
 
-    private void countRevision(Cursor at) {
-        MemorySegment revision = at.key();
-        MemorySegment value = at.value();
+    private void countRevision(Cursor cursor) {
+        MemorySegment revision = cursor.key();
+        MemorySegment value = cursor.value();
         RevisionKey.check(revision, 0, revision.byteSize());
         int keyLength = pair.wrap(value, 0, value.byteSize()).keyLength();
         if (keyLength == 0 && value.byteSize() != 0) {
             throw new StoreCorruptedException("bucket key: a pair has no key");
         }
-        // Before the key is copied, make sure that it is not huge.
-        require(keyLength, leaseBytesMax, "longest keys");
+        // Before the key is copied, make sure that it is not huge. The limit for leases only serves
+        // as a bound here.
+        requireWithinLimit(keyLength, leaseBytesMax, "longest keys");
         countForIndex(pair.key());
         boolean isTombstone = RevisionKey.isTombstone(revision, 0, revision.byteSize());
         // A tombstone deletes a key, and version 1 creates one.
@@ -161,8 +169,9 @@ final class SnapshotCheck {
 
     /**
      * Adds a revision to the estimated size of the key index. Each key hashes to one bit of {@code
-     * seen}. If that bit is clear, the key is new. A new key whose bit is already set goes
-     * unnoticed, so each counted size is divided by the share of bits that are still clear.
+     * seen}. If that bit is clear, the key is new. Some new keys go unnoticed, because another key
+     * has set their bit. To make up for them, each counted size is divided by the fraction of bits
+     * that are still clear.
      */
     private void countForIndex(byte[] key) {
         indexBytes += INDEX_REVISION_BYTES;
@@ -177,11 +186,11 @@ final class SnapshotCheck {
         }
     }
 
-    private void requireSettings(long bytes) {
-        require(bytes, settingsBytesMax, "users, roles and prefix quotas");
+    private void requireSettingsFit(long bytes) {
+        requireWithinLimit(bytes, settingsBytesMax, "users, roles and prefix quotas");
     }
 
-    private static void require(long bytes, long bytesMax, String what) {
+    private static void requireWithinLimit(long bytes, long bytesMax, String what) {
         if (bytesMax > 0 && bytes > bytesMax) {
             throw new IllegalArgumentException(
                     "its %s need more than the %s that this member has for them; give all members more memory"

@@ -12,8 +12,8 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.server.state.storage.RestoredDatabase;
-import dev.plinth.server.state.storage.RestoredMember;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WritePath;
@@ -28,25 +28,25 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists, creates and deletes the replicas in the directory of a member that does not run, for the
- * tools that restore and recover. The methods may run at the same time for different keyspaces.
+ * Lists, creates and deletes the keyspace replicas in the data directory of a stopped member. The
+ * restore and recovery tools use it. The methods may run at the same time for different keyspaces.
  */
 public final class StoppedReplicas {
     /**
      * The options for a replica's database. It grows in small steps, because a member may have a
      * thousand replicas.
      */
-    public static final Options DATABASE =
+    public static final Options DATABASE_OPTIONS =
             Backend.databaseOptions()
                     .withInitialMapBytes(1 << 20)
                     .withAllocationStepBytes(1 << 20)
                     .withPopulate(false);
 
     /**
-     * The options for a replica's log. They fix the way of writing, because measuring which way is
-     * fastest would take longer than making the files.
+     * The options for a replica's log. They preselect the I/O method, because measuring which one
+     * is fastest would take longer than making the files.
      */
-    private static final WalOptions LOG =
+    private static final WalOptions LOG_OPTIONS =
             WalOptions.defaults()
                     .withQuietSegmentBytes(256 << 10)
                     .withWritePath(WritePath.BUFFERED_DSYNC);
@@ -55,14 +55,15 @@ public final class StoppedReplicas {
      * The data directory of a replica, with the keyspace's name and cluster ID from the directory's
      * name.
      */
-    public record Found(String name, long clusterId, Path directory) {}
+    public record ReplicaDirectory(String name, long clusterId, Path directory) {}
 
     /**
      * The state in which a keyspace's new raft group begins.
      *
-     * @param index the position in the log that counts as applied, in this {@code term}
+     * @param index the index of the last entry that counts as applied
+     * @param term the term of that entry
      */
-    public record Start(ClusterView voters, long index, long term, CompatVersion version) {}
+    public record InitialState(ClusterView voters, long index, long term, CompatVersion version) {}
 
     private final Disk disk;
     private final Clock clock;
@@ -82,38 +83,38 @@ public final class StoppedReplicas {
     }
 
     /** Returns the folders that contain all files of a member's replicas. */
-    public static List<Path> parents(DataDir member) {
-        return ReplicaFolders.parents(member);
+    public static List<Path> rootFolders(DataDir member) {
+        return ReplicaFolders.rootFolders(member);
     }
 
     /** Returns all replicas, sorted by the name of their directory. Changes nothing. */
-    public List<Found> list() throws IOException {
-        List<Found> found = new ArrayList<>();
+    public List<ReplicaDirectory> list() throws IOException {
+        List<ReplicaDirectory> found = new ArrayList<>();
         for (Path directory : folders.directories()) {
             // A directory is named NAME.CLUSTER-ID.
             String[] parts = String.valueOf(directory.getFileName()).split("\\.", 2);
-            found.add(new Found(parts[0], MemberIds.parse(parts[1]), directory));
+            found.add(new ReplicaDirectory(parts[0], MemberIds.parse(parts[1]), directory));
         }
         return found;
     }
 
     /** The ID of the replica in a data directory; empty if it is not that of a keyspace. */
-    public OptionalLong replicaIn(Path directory) throws IOException {
-        return folders.idIn(directory);
+    public OptionalLong replicaIdIn(Path directory) throws IOException {
+        return folders.replicaIdIn(directory);
     }
 
     /** The folder with the log of a replica's data directory, whether it exists or not. */
-    public Path logOf(Path directory) throws IOException {
+    public Path walDirOf(Path directory) throws IOException {
         Path inside = directory.resolve("member/wal");
-        OptionalLong id = replicaIn(directory);
+        OptionalLong id = replicaIdIn(directory);
         return id.isEmpty() || disk.exists(inside)
                 ? inside
                 : folders.separateLog(directory, id.getAsLong());
     }
 
     /** Whether this replica has its files. They are either whole or absent. */
-    public boolean has(String name, long clusterId, long replicaId) throws IOException {
-        return replicaIn(folders.directory(named(name, clusterId)))
+    public boolean hasReplica(String name, long clusterId, long replicaId) throws IOException {
+        return replicaIdIn(folders.directory(placeholderKeyspace(name, clusterId)))
                 .equals(OptionalLong.of(replicaId));
     }
 
@@ -123,9 +124,9 @@ public final class StoppedReplicas {
      * @param database the database file with the replica's content. It is moved, so it must be on
      *     the same file system
      */
-    public void create(String name, WalMetadata owner, Path database, Start start)
+    public void create(String name, WalMetadata owner, Path database, InitialState start)
             throws IOException {
-        try (Database opened = Database.open(disk, database, DATABASE)) {
+        try (Database opened = Database.open(disk, database, DATABASE_OPTIONS)) {
             opened.update(change -> {
                 RestoredDatabase.keepOnlyContent(change, start.version().clusterVersion());
                 RestoredDatabase.setMembers(change, start.voters(), start.index(), start.term());
@@ -136,11 +137,11 @@ public final class StoppedReplicas {
                 new SnapshotMetadata(start.voters().confState(), start.index(), start.term());
         try {
             folders.create(
-                    named(name, owner.clusterId()),
+                    placeholderKeyspace(name, owner.clusterId()),
                     owner.memberId(),
                     dir -> {
                         disk.rename(database, dir.database());
-                        RestoredMember.writeAfter(
+                        InitialLogFiles.writeFromSnapshot(
                                 disk,
                                 clock,
                                 dir,
@@ -148,7 +149,7 @@ public final class StoppedReplicas {
                                 start.voters(),
                                 position,
                                 start.version(),
-                                LOG);
+                                LOG_OPTIONS);
                     });
         } catch (StartException e) {
             throw new IOException(e.getMessage(), e);
@@ -161,7 +162,7 @@ public final class StoppedReplicas {
     }
 
     /** Deletes one replica's files, without looking at the others. */
-    public void delete(Found replica) throws IOException {
+    public void delete(ReplicaDirectory replica) throws IOException {
         folders.delete(replica.directory());
     }
 
@@ -169,7 +170,7 @@ public final class StoppedReplicas {
      * Returns a placeholder record for {@link ReplicaFolders}, which only reads the name and the
      * cluster ID.
      */
-    private static Keyspace named(String name, long clusterId) {
+    private static Keyspace placeholderKeyspace(String name, long clusterId) {
         return new Keyspace(
                 name,
                 clusterId,

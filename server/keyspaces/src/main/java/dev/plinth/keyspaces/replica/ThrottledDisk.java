@@ -48,7 +48,7 @@ public final class ThrottledDisk extends ForwardingDisk {
 
     private final class ThrottledFile extends ForwardingFile {
         private long unsyncedBytes;
-        private long beginNanos = clock.monotonicNanos();
+        private long pieceStartNanos = clock.monotonicNanos();
 
         ThrottledFile(DiskFile file) {
             super(file);
@@ -62,7 +62,7 @@ public final class ThrottledDisk extends ForwardingDisk {
                 done += length;
                 unsyncedBytes += length;
                 if (unsyncedBytes == PIECE_BYTES) {
-                    endPiece();
+                    syncAndPause();
                 }
             }
         }
@@ -76,17 +76,17 @@ public final class ThrottledDisk extends ForwardingDisk {
             }
         }
 
-        private void endPiece() throws IOException {
+        private void syncAndPause() throws IOException {
             fdatasync();
             unsyncedBytes = 0;
-            long tookNanos = clock.monotonicNanos() - beginNanos;
+            long tookNanos = clock.monotonicNanos() - pieceStartNanos;
             if (tookNanos < PIECE_NANOS_MAX) {
                 pause.accept(Math.min(tookNanos, PIECE_NANOS_MAX - tookNanos));
             }
             if (Thread.currentThread().isInterrupted()) {
                 throw new InterruptedIOException("the member stops");
             }
-            beginNanos = clock.monotonicNanos();
+            pieceStartNanos = clock.monotonicNanos();
         }
     }
 }

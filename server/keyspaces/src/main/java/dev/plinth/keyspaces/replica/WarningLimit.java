@@ -23,16 +23,16 @@ final class WarningLimit {
      */
     private static final int MESSAGES_MAX = 1000;
 
-    /** How often each keyspace has had one message in this period. */
+    /** The counts for one message: how often each keyspace has tried to log it in this period. */
     private static final class Counts {
         final Map<String, Integer> linesByKeyspace = new HashMap<>();
-        boolean isReported;
+        boolean isLimitReported;
     }
 
     private final Clock clock;
     private final Log log;
-    private final Map<String, Counts> messages = new HashMap<>();
-    private long beginNanos;
+    private final Map<String, Counts> countsByMessage = new HashMap<>();
+    private long periodStartNanos;
 
     /**
      * Creates a limit whose first period begins now.
@@ -42,28 +42,29 @@ final class WarningLimit {
     WarningLimit(Clock clock, Log log) {
         this.clock = clock;
         this.log = log;
-        this.beginNanos = clock.monotonicNanos();
+        this.periodStartNanos = clock.monotonicNanos();
     }
 
     /** Counts a warning, and returns whether it exceeds the limit. */
-    synchronized boolean isSurplus(String keyspace, String message) {
+    synchronized boolean countAndCheckExceeded(String keyspace, String message) {
         long now = clock.monotonicNanos();
-        if (now - beginNanos >= TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
-            beginNanos = now;
-            messages.clear();
+        if (now - periodStartNanos >= TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
+            periodStartNanos = now;
+            countsByMessage.clear();
         }
-        if (messages.size() >= MESSAGES_MAX && !messages.containsKey(message)) {
+        if (countsByMessage.size() >= MESSAGES_MAX && !countsByMessage.containsKey(message)) {
             return false;
         }
-        Counts counts = messages.computeIfAbsent(message, _ -> new Counts());
-        boolean hasPlace =
+        Counts counts = countsByMessage.computeIfAbsent(message, _ -> new Counts());
+        boolean isWithinKeyspaceLimit =
                 counts.linesByKeyspace.size() < KEYSPACES_MAX
                         || counts.linesByKeyspace.containsKey(keyspace);
-        if (hasPlace && counts.linesByKeyspace.merge(keyspace, 1, Integer::sum) <= LINES_MAX) {
+        if (isWithinKeyspaceLimit
+                && counts.linesByKeyspace.merge(keyspace, 1, Integer::sum) <= LINES_MAX) {
             return false;
         }
-        if (!counts.isReported) {
-            counts.isReported = true;
+        if (!counts.isLimitReported) {
+            counts.isLimitReported = true;
             log.warn(
                     "keyspaces repeat a warning; the rest of it is logged at debug level",
                     "warning",

@@ -44,11 +44,11 @@ public final class ClientFrontend implements AutoCloseable {
     private final LocalKeyspaces keyspaces;
     private final CallThreads threads;
     private final Log log;
-    private final ClientPorts clients;
+    private final ClientPorts memberPorts;
     private final MemoryBudget memory;
     private final ConnectionRouter router;
     private final RoutedSockets routedSockets;
-    private final OwnPorts ports;
+    private final OwnPorts keyspacePorts;
     private final KeyspaceMetrics metrics;
 
     /**
@@ -62,9 +62,10 @@ public final class ClientFrontend implements AutoCloseable {
     private final AtomicBoolean isRetrying = new AtomicBoolean();
     private volatile boolean isClosed;
 
-    private ClientFrontend(RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
-        MemberContext context = member.opened().around();
-        this.clients = clients;
+    private ClientFrontend(
+            RunningMember member, ClientPorts memberPorts, LocalKeyspaces keyspaces) {
+        MemberContext context = member.opened().context();
+        this.memberPorts = memberPorts;
         memory = member.services().memory();
         this.keyspaces = keyspaces;
         this.threads = member.services().threads();
@@ -74,22 +75,29 @@ public final class ClientFrontend implements AutoCloseable {
                 new ConnectionRouter(
                         keyspaces,
                         ownUrls(context.config()),
-                        clients.connectionsMax(),
+                        memberPorts.connectionsMax(),
                         plan.tenantConnectionsMax());
-        metrics = new KeyspaceMetrics(keyspaces, router::connections, obstacles(), context.clock());
+        metrics =
+                new KeyspaceMetrics(
+                        keyspaces, router::connectionCount, obstacles(), context.clock());
         routedSockets =
                 new RoutedSockets(
                         router,
-                        clients,
+                        memberPorts,
                         plan.tenantConnectionBytes(),
-                        page -> isOpenToTenants(member) ? KeyspaceMetrics.withoutNames(page) : page,
-                        why -> metrics.refused(why.label()),
+                        page ->
+                                canTenantsReadMainMetrics(member)
+                                        ? KeyspaceMetrics.withoutPerKeyspaceSeries(page)
+                                        : page,
+                        why -> metrics.countRefusedConnection(why.label()),
                         () -> Instant.ofEpochMilli(context.clock().wallMillis()),
                         log);
-        ports =
+        keyspacePorts =
                 new OwnPorts(
                         context.config().listeners().client(),
-                        url -> clients.listen(url, routedSockets.router(url.port()), memory),
+                        url ->
+                                memberPorts.listen(
+                                        url, routedSockets.listenerRouter(url.port()), memory),
                         log);
     }
 
@@ -100,36 +108,38 @@ public final class ClientFrontend implements AutoCloseable {
     public static ClientFrontend open(
             RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
         ClientFrontend frontend = new ClientFrontend(member, clients, keyspaces);
-        frontend.takeOver(member);
+        frontend.installRoutingAndMetrics(member);
         return frontend;
     }
 
-    private void takeOver(RunningMember member) {
+    private void installRoutingAndMetrics(RunningMember member) {
         metrics.register(
-                member.opened().around().metrics(),
+                member.opened().context().metrics(),
                 Stream.of(Refusal.values()).map(Refusal::label).toList());
-        metrics.countFor(member.services().state().others());
-        clients.screenMetricsWith(
+        metrics.provideCountsTo(member.services().state().otherStores());
+        memberPorts.setMetricsFilter(
                 new KeyspacePages(
                         keyspaces,
                         obstacles(),
                         name -> router.rules().isTenant(name),
                         replica -> routedSockets.servicesOf(replica).get().endpoints()));
         // Route all further connections of the member's own ports, and adopt those that are open.
-        clients.routeWith(routedSockets.router(/* port= */ 0)).forEach(routedSockets::adopt);
+        memberPorts
+                .routeWith(routedSockets.listenerRouter(/* port= */ 0))
+                .forEach(routedSockets::adopt);
         keyspaces.onReplicaChange(changedReplicas::add);
-        keyspaces.onChange(this::changed);
-        changed();
+        keyspaces.onChange(this::onKeyspacesChanged);
+        onKeyspacesChanged();
     }
 
     /**
      * Whether only a password keeps tenants out of the main store. They can then read its {@code
      * /metrics}, which need no password, so that page must not name keyspaces.
      */
-    private boolean isOpenToTenants(RunningMember main) {
+    private boolean canTenantsReadMainMetrics(RunningMember main) {
         return main.services().state().auth().isEnabled()
                 && !keyspaces.catalog().keyspaces().isEmpty()
-                && !router.rules().guardsMain();
+                && !router.rules().mainAdmitsOnlyListed();
     }
 
     private static List<String> ownUrls(ServerConfig config) {
@@ -156,11 +166,11 @@ public final class ClientFrontend implements AutoCloseable {
      * Returns the {@link #mainClients} that the catalog {@code next} would refuse, or would lead to
      * a keyspace.
      */
-    public static Set<ClientInfo> lockedOut(
+    public static Set<ClientInfo> clientsLockedOutBy(
             RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces, Catalog next) {
         RoutingRules rules =
-                ConnectionRouter.rules(
-                        next, keyspaces.members(), ownUrls(member.opened().around().config()));
+                ConnectionRouter.buildRules(
+                        next, keyspaces.members(), ownUrls(member.opened().context().config()));
         return mainClients(clients).stream()
                 .filter(clientInfo -> !rules.choose(clientInfo).equals(RoutingDecision.MAIN))
                 .collect(Collectors.toUnmodifiableSet());
@@ -170,27 +180,27 @@ public final class ClientFrontend implements AutoCloseable {
      * Returns why a keyspace's port could not be opened, or null if there is no such failure.
      * Opening it is tried again each second.
      */
-    public @Nullable String portTrouble(int port) {
-        return ports.trouble(port);
+    public @Nullable String whyPortIsNotOpen(int port) {
+        return keyspacePorts.whyNotOpen(port);
     }
 
     /** Whether a keyspace has reached its limit of connections on this member. */
-    public boolean isFull(long clusterId) {
-        return router.isFull(clusterId);
+    public boolean isAtConnectionLimit(long clusterId) {
+        return router.isAtConnectionLimit(clusterId);
     }
 
     private KeyspaceObstacles obstacles() {
-        return new KeyspaceObstacles(keyspaces, this::portTrouble, this::isFull);
+        return new KeyspaceObstacles(keyspaces, this::whyPortIsNotOpen, this::isAtConnectionLimit);
     }
 
     /** Returns the ports and names with which the keyspaces' open connections have connected. */
-    public List<ClientInfo> tenants() {
-        return router.tenants();
+    public List<ClientInfo> tenantConnections() {
+        return router.tenantConnections();
     }
 
     /** The number of a keyspace's connections on this member. */
-    public int connections(long clusterId) {
-        return router.connections(clusterId);
+    public int connectionCount(long clusterId) {
+        return router.connectionCount(clusterId);
     }
 
     /** Closes the connections of a keyspace on this member. Its clients may connect again. */
@@ -202,7 +212,7 @@ public final class ClientFrontend implements AutoCloseable {
      * Queues a review, unless one is queued. Completes after it, when the ports and the open
      * connections follow the catalog as it is now.
      */
-    public CompletionStage<Void> settled() {
+    public CompletionStage<Void> requestReview() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         CompletableFuture<Void> pending = nextReview.compareAndExchange(null, done);
         if (pending != null) {
@@ -217,13 +227,13 @@ public final class ClientFrontend implements AutoCloseable {
         return done;
     }
 
-    private void changed() {
-        metrics.changed();
-        var _ = settled();
+    private void onKeyspacesChanged() {
+        metrics.invalidateReadings();
+        var _ = requestReview();
     }
 
     private void review(CompletableFuture<Void> done) {
-        synchronized (ports) {
+        synchronized (keyspacePorts) {
             nextReview.set(null);
             Set<Long> changed = Set.copyOf(changedReplicas);
             changed.forEach(changedReplicas::remove);
@@ -233,14 +243,16 @@ public final class ClientFrontend implements AutoCloseable {
                 if (!keyspaces.catalog().keyspaces().isEmpty()) {
                     // Limit the clients on the event loop of the peers. This must come before the
                     // keyspaces' ports open, because those get a lower limit on that loop.
-                    clients.sparePeerLoop();
+                    memberPorts.limitClientsOnPeerLoop();
                 }
-                // The main store does not serve yet. Open the member's ports early if a keyspace
-                // could serve clients there.
-                if (!isClosed && clients.main() == null && servesByName()) {
-                    clients.listenEarly(memory);
+                // If the main store does not serve yet, but a keyspace could serve clients on the
+                // member's ports, open those ports early.
+                if (!isClosed
+                        && memberPorts.mainServices() == null
+                        && hasReadyKeyspaceWithNames()) {
+                    memberPorts.listenEarly(memory);
                 }
-                if (!isClosed && !ports.follow(router.rules().ports())) {
+                if (!isClosed && !keyspacePorts.openExactly(router.rules().ports())) {
                     retryLater();
                 }
             } catch (RuntimeException e) {
@@ -251,7 +263,7 @@ public final class ClientFrontend implements AutoCloseable {
                 }
             }
         }
-        metrics.changed();
+        metrics.invalidateReadings();
         done.complete(null);
     }
 
@@ -259,7 +271,7 @@ public final class ClientFrontend implements AutoCloseable {
      * Whether any keyspace with a server name or a client name is ready. Its clients use the
      * member's own ports.
      */
-    private boolean servesByName() {
+    private boolean hasReadyKeyspaceWithNames() {
         for (Keyspace keyspace : keyspaces.catalog().keyspaces()) {
             Address address = keyspace.address();
             Replica replica = keyspaces.replica(keyspace.clusterId());
@@ -278,7 +290,7 @@ public final class ClientFrontend implements AutoCloseable {
         Runnable retry =
                 () -> {
                     isRetrying.set(false);
-                    changed();
+                    onKeyspacesChanged();
                 };
         try {
             var _ = threads.timer().schedule(retry, RETRY_SECONDS, TimeUnit.SECONDS);
@@ -288,14 +300,14 @@ public final class ClientFrontend implements AutoCloseable {
     }
 
     /**
-     * Closes the keyspaces' own ports. The rules stay, so that no client of a keyspace reaches the
-     * main store while the member stops.
+     * Closes the keyspaces' own ports. The routing rules stay, so that no client of a keyspace
+     * reaches the main store while the member stops.
      */
     @Override
     public void close() {
-        synchronized (ports) {
+        synchronized (keyspacePorts) {
             isClosed = true;
-            var _ = ports.follow(Set.of());
+            var _ = keyspacePorts.openExactly(Set.of());
         }
     }
 }

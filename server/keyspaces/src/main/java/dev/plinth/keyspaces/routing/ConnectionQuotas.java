@@ -6,10 +6,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Divides a member's client connections between their <em>owners</em>: the main store, each
- * keyspace, and the connections without a store. An owner gets another connection only while it
- * holds fewer than are still free. So a single owner gets about half of them. An owner without room
- * takes a connection from the keyspace that has the most, so all can reach equal shares. Not
- * thread-safe.
+ * keyspace, and one owner for all connections that are not routed to a store. An owner gets another
+ * connection only while its count is below the number of free connections. So a single owner can
+ * get about half of all. An owner that has reached its limit takes a connection from the keyspace
+ * that has the most, so all can reach equal shares. Not thread-safe.
  */
 final class ConnectionQuotas {
     /**
@@ -21,7 +21,7 @@ final class ConnectionQuotas {
     /** The owner of connections that are in their handshake, or refused. */
     static final Object UNROUTED = "unrouted";
 
-    /** The file descriptors kept for a keyspace: its database, log, port and a transfer. */
+    /** The file descriptors reserved for a keyspace: its database, log, port and a transfer. */
     static final int FILES_PER_KEYSPACE = 12;
 
     /**
@@ -31,40 +31,42 @@ final class ConnectionQuotas {
     private static final int CONNECTIONS_MIN = 64;
 
     /**
-     * Keyspaces must leave the connection limit divided by this to the main store and to
-     * handshakes.
+     * Keyspaces must leave a sixteenth of the connection limit to the main store and to handshakes.
      */
-    private static final int SPARED_PARTS = 16;
+    private static final int RESERVED_DIVISOR = 16;
 
     private final Map<Object, Integer> counts = new HashMap<>();
-    private final int filesMax;
-    private final int heapMax;
-    private int keptFiles;
+    private final int connectionsMaxByFiles;
+    private final int connectionsMaxByHeap;
+    private int reservedDescriptors;
     private int total;
 
     /**
-     * @param filesMax how many connections the process has file descriptors for, if there are no
-     *     keyspaces
-     * @param heapMax how many connections it has memory for. This limit does not apply to the main
-     *     store, just as in a cluster without keyspaces
+     * @param connectionsMaxByFiles how many connections the process has file descriptors for, if
+     *     there are no keyspaces
+     * @param connectionsMaxByHeap how many connections it has memory for. This limit does not apply
+     *     to the main store, just as in a cluster without keyspaces
      */
-    ConnectionQuotas(int filesMax, int heapMax) {
-        this.filesMax = filesMax;
-        this.heapMax = heapMax;
+    ConnectionQuotas(int connectionsMaxByFiles, int connectionsMaxByHeap) {
+        this.connectionsMaxByFiles = connectionsMaxByFiles;
+        this.connectionsMaxByHeap = connectionsMaxByHeap;
     }
 
-    void keepFilesFor(int keyspaces) {
-        keptFiles = keyspaces * FILES_PER_KEYSPACE;
+    void reserveDescriptorsFor(int keyspaces) {
+        reservedDescriptors = keyspaces * FILES_PER_KEYSPACE;
     }
 
     boolean hasRoom(Object owner) {
-        int files = Math.max(filesMax - keptFiles, Math.min(filesMax, CONNECTIONS_MIN));
-        int free = files - total;
+        int limitByFiles =
+                Math.max(
+                        connectionsMaxByFiles - reservedDescriptors,
+                        Math.min(connectionsMaxByFiles, CONNECTIONS_MIN));
+        int free = limitByFiles - total;
         if (!owner.equals(MAIN)) {
-            free = Math.min(free, heapMax - (total - count(MAIN)));
+            free = Math.min(free, connectionsMaxByHeap - (total - count(MAIN)));
         }
         if (isKeyspace(owner)) {
-            free -= Math.min(files, heapMax) / SPARED_PARTS;
+            free -= Math.min(limitByFiles, connectionsMaxByHeap) / RESERVED_DIVISOR;
         }
         return count(owner) < free;
     }
@@ -77,7 +79,7 @@ final class ConnectionQuotas {
      * Returns the keyspace with the most connections, if it has at least two more than {@code
      * owner}; otherwise null.
      */
-    @Nullable Object richerThan(Object owner) {
+    @Nullable Object keyspaceWithMoreThan(Object owner) {
         int least = count(owner) + 2;
         return counts.entrySet().stream()
                 .filter(entry -> entry.getValue() >= least && isKeyspace(entry.getKey()))

@@ -18,9 +18,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds each client connection to the main store or to a keyspace's replica, and closes it when
- * that binding no longer holds. It has no sockets, threads or clock. Thread-safe; it calls a {@link
- * RoutedConnection} outside its lock.
+ * Binds each client connection to the main store or to a keyspace's replica. After a change, a
+ * <em>review</em> decides again, and closes the connections whose binding no longer holds. The
+ * router has no sockets, threads or clock. Thread-safe; it calls a {@link RoutedConnection} outside
+ * its lock.
  */
 public final class ConnectionRouter {
     private sealed interface Verdict {}
@@ -62,18 +63,21 @@ public final class ConnectionRouter {
 
     /**
      * @param ownUrls this member's client URLs, which the cluster may not know yet
-     * @param filesMax how many connections the process has file descriptors for, if there are no
-     *     keyspaces
-     * @param heapMax how many connections of keyspaces it has memory for
+     * @param connectionsMaxByFiles how many connections the process has file descriptors for, if
+     *     there are no keyspaces
+     * @param connectionsMaxByHeap how many connections of keyspaces it has memory for
      */
     public ConnectionRouter(
-            LocalKeyspaces keyspaces, List<String> ownUrls, int filesMax, int heapMax) {
+            LocalKeyspaces keyspaces,
+            List<String> ownUrls,
+            int connectionsMaxByFiles,
+            int connectionsMaxByHeap) {
         this.keyspaces = keyspaces;
         this.ownUrls = List.copyOf(ownUrls);
-        this.quotas = new ConnectionQuotas(filesMax, heapMax);
+        this.quotas = new ConnectionQuotas(connectionsMaxByFiles, connectionsMaxByHeap);
     }
 
-    static RoutingRules rules(Catalog catalog, ClusterView members, List<String> ownUrls) {
+    static RoutingRules buildRules(Catalog catalog, ClusterView members, List<String> ownUrls) {
         Stream<String> urls = members.list().stream().flatMap(each -> each.clientUrls().stream());
         return new RoutingRules(catalog, Stream.concat(ownUrls.stream(), urls).toList());
     }
@@ -83,46 +87,46 @@ public final class ConnectionRouter {
     public synchronized RoutingRules rules() {
         Catalog catalog = keyspaces.catalog();
         ClusterView members = keyspaces.members();
-        CachedRules now = cachedRules;
-        if (now == null || now.catalog() != catalog || now.members() != members) {
-            now = new CachedRules(catalog, members, rules(catalog, members, ownUrls));
-            cachedRules = now;
-            quotas.keepFilesFor(
+        CachedRules cached = cachedRules;
+        if (cached == null || cached.catalog() != catalog || cached.members() != members) {
+            cached = new CachedRules(catalog, members, buildRules(catalog, members, ownUrls));
+            cachedRules = cached;
+            quotas.reserveDescriptorsFor(
                     (int)
                             catalog.keyspaces().stream()
                                     .filter(each -> each.state() != State.DELETED)
                                     .count());
         }
-        return now.rules();
+        return cached.rules();
     }
 
     /** Returns the rules of the latest {@link #review}, or later ones. This takes no lock. */
     RoutingRules reviewedRules() {
-        CachedRules now = cachedRules;
-        return now == null ? rules() : now.rules();
+        CachedRules cached = cachedRules;
+        return cached == null ? rules() : cached.rules();
     }
 
     /**
      * Adds a connection that begins its TLS handshake. If there are too many, the oldest is closed.
      * Refusing the new one would let anybody keep all others out with silent connections.
      */
-    public void accepted(RoutedConnection routed) {
+    public void addHandshaking(RoutedConnection routed) {
         RoutedConnection oldest = null;
         synchronized (this) {
             if (!quotas.hasRoom(ConnectionQuotas.UNROUTED) && !unrouted.isEmpty()) {
                 oldest = unrouted.getFirst();
-                left(oldest);
+                remove(oldest);
             }
             unrouted.add(routed);
             quotas.add(ConnectionQuotas.UNROUTED);
         }
         if (oldest != null) {
-            oldest.cut();
+            oldest.abort();
         }
     }
 
     /** Routes a connection whose handshake is done. */
-    public void arrived(RoutedConnection routed, ClientInfo clientInfo) {
+    public void route(RoutedConnection routed, ClientInfo clientInfo) {
         Runnable action;
         synchronized (this) {
             action = bind(routed, clientInfo, decide(rules(), clientInfo, /* mayWait= */ true));
@@ -135,7 +139,7 @@ public final class ConnectionRouter {
      * decides on it.
      */
     public synchronized void adopt(RoutedConnection routed, ClientInfo clientInfo) {
-        left(routed);
+        remove(routed);
         bindings.put(routed, new Binding(clientInfo, new ToMain(), /* clusterId= */ 0));
         quotas.add(ConnectionQuotas.MAIN);
     }
@@ -145,7 +149,7 @@ public final class ConnectionRouter {
      * exception, hundreds of clients would be refused after a restart. They would repeat their
      * calls, and take the processor from the starts that they wait for.
      */
-    public void giveUp(RoutedConnection routed) {
+    public void waitTimedOut(RoutedConnection routed) {
         Runnable action;
         synchronized (this) {
             Binding binding = bindings.get(routed);
@@ -160,12 +164,12 @@ public final class ConnectionRouter {
     }
 
     /** Forgets a closed connection. Calling this again does nothing. */
-    public synchronized void left(RoutedConnection routed) {
+    public synchronized void remove(RoutedConnection routed) {
         Binding binding = bindings.remove(routed);
         if (unrouted.remove(routed)) {
             quotas.remove(ConnectionQuotas.UNROUTED);
         } else if (binding != null) {
-            quotas.remove(owner(binding.verdict()));
+            quotas.remove(quotaOwner(binding.verdict()));
         }
     }
 
@@ -182,37 +186,38 @@ public final class ConnectionRouter {
         synchronized (this) {
             RoutingRules rules = rules();
             boolean areRulesNew = !rules.equals(lastReviewedRules);
-            Map<RoutedConnection, Binding> concerned = new LinkedHashMap<>();
+            Map<RoutedConnection, Binding> affected = new LinkedHashMap<>();
             bindings.forEach((routed, binding) -> {
                 if (areRulesNew
                         || binding.clusterId() == 0
                         || hasChanged.test(binding.clusterId())) {
-                    concerned.put(routed, binding);
+                    affected.put(routed, binding);
                 }
             });
-            for (Map.Entry<RoutedConnection, Binding> entry : concerned.entrySet()) {
+            for (Map.Entry<RoutedConnection, Binding> entry : affected.entrySet()) {
                 RoutedConnection routed = entry.getKey();
                 Binding binding = entry.getValue();
                 boolean waits = binding.verdict() instanceof Waiting;
-                Verdict now = decide(rules, binding.clientInfo(), waits);
-                // A waiting connection that this loop has bound may have displaced this one.
+                Verdict newVerdict = decide(rules, binding.clientInfo(), waits);
+                // Skip a connection that an earlier iteration has displaced, to make room for a
+                // waiting one.
                 if (!bindings.containsKey(routed)) {
                     continue;
                 }
-                if (now.equals(binding.verdict())) {
+                if (newVerdict.equals(binding.verdict())) {
                     bindings.put(
                             routed,
                             new Binding(
                                     binding.clientInfo(),
-                                    now,
+                                    newVerdict,
                                     chosenClusterId(binding.clientInfo())));
                 } else if (waits) {
-                    actions.add(bind(routed, binding.clientInfo(), now));
+                    actions.add(bind(routed, binding.clientInfo(), newVerdict));
                 } else {
                     // This also closes a refused connection. Its client then connects again, and
                     // gets the new verdict.
-                    left(routed);
-                    actions.add(routed::cut);
+                    remove(routed);
+                    actions.add(routed::abort);
                 }
             }
             lastReviewedRules = rules;
@@ -225,18 +230,21 @@ public final class ConnectionRouter {
         synchronized (this) {
             routedConnections = connectionsOf(clusterId).toList();
         }
-        routedConnections.forEach(RoutedConnection::cut);
+        routedConnections.forEach(RoutedConnection::abort);
     }
 
-    /** Returns an owner's connections, the newest first. */
+    /**
+     * Returns the connections that count against one quota, the newest first. See {@link
+     * #quotaOwner}.
+     */
     private Stream<RoutedConnection> connectionsOf(Object owner) {
         return bindings.reversed().entrySet().stream()
-                .filter(entry -> owner(entry.getValue().verdict()).equals(owner))
+                .filter(entry -> quotaOwner(entry.getValue().verdict()).equals(owner))
                 .map(Map.Entry::getKey);
     }
 
     /** Returns the distinct ports and names of the connections that keyspaces serve. */
-    synchronized List<ClientInfo> tenants() {
+    synchronized List<ClientInfo> tenantConnections() {
         return bindings.values().stream()
                 .filter(binding -> binding.verdict() instanceof ToReplica)
                 .map(Binding::clientInfo)
@@ -244,24 +252,27 @@ public final class ConnectionRouter {
                 .toList();
     }
 
-    public synchronized int connections(long clusterId) {
+    public synchronized int connectionCount(long clusterId) {
         return quotas.count(clusterId);
     }
 
     /** Whether {@link #bind} would refuse a further connection of a keyspace. */
-    synchronized boolean isFull(long clusterId) {
-        return !quotas.hasRoom(clusterId) && quotas.richerThan(clusterId) == null;
+    synchronized boolean isAtConnectionLimit(long clusterId) {
+        return !quotas.hasRoom(clusterId) && quotas.keyspaceWithMoreThan(clusterId) == null;
     }
 
     private Verdict decide(RoutingRules rules, ClientInfo clientInfo, boolean mayWait) {
         return switch (rules.choose(clientInfo)) {
             case RoutingDecision.Main _ ->
+                    // Refuse if the port or name has just moved (it is "fenced"). Also refuse a
+                    // possible client of a keyspace while this member's catalog is known to be
+                    // outdated.
                     rules.isFenced(clientInfo)
                                     || (rules.mayBeTenant(clientInfo) && keyspaces.isBehind())
                             ? new Refused(Refusal.UNCONFIRMED)
                             : new ToMain();
             case RoutingDecision.Refused(Refusal why) -> new Refused(why);
-            case RoutingDecision.To(Keyspace keyspace) ->
+            case RoutingDecision.ToKeyspace(Keyspace keyspace) ->
                     decide(keyspace, rules.isFenced(clientInfo), mayWait);
         };
     }
@@ -278,7 +289,7 @@ public final class ConnectionRouter {
         }
         long clusterId = keyspace.clusterId();
         Replica replica = keyspaces.replica(clusterId);
-        boolean hasEnded = replica != null && replica.end() != null;
+        boolean hasEnded = replica != null && replica.stopReason() != null;
         boolean isActive = keyspace.state() == State.ACTIVE;
         boolean isReady = replica != null && !hasEnded && keyspaces.isReady(replica);
         if (replica != null && isReady && isActive && !isFenced) {
@@ -288,10 +299,10 @@ public final class ConnectionRouter {
             return new Refused(Refusal.NOT_RUNNING);
         }
         if (!isReady) {
-            keyspaces.clientWaits(clusterId);
+            keyspaces.noteClientDemand(clusterId);
         }
         // Prefer waiting, because a refused client would try again only after a second or more.
-        if (mayWait && !hasEnded && keyspaces.trouble(clusterId) == null) {
+        if (mayWait && !hasEnded && keyspaces.whyNotServing(clusterId) == null) {
             return new Waiting(clusterId);
         }
         if (!isActive) {
@@ -309,44 +320,45 @@ public final class ConnectionRouter {
      * and refuses it otherwise. Returns the action to run outside the lock.
      */
     private Runnable bind(RoutedConnection routed, ClientInfo clientInfo, Verdict wanted) {
-        left(routed);
-        if (wanted instanceof Refused || quotas.hasRoom(owner(wanted))) {
+        remove(routed);
+        if (wanted instanceof Refused || quotas.hasRoom(quotaOwner(wanted))) {
             return addBinding(routed, clientInfo, wanted);
         }
-        Object richer = quotas.richerThan(owner(wanted));
-        if (richer == null) {
+        Object largestKeyspace = quotas.keyspaceWithMoreThan(quotaOwner(wanted));
+        if (largestKeyspace == null) {
             return addBinding(routed, clientInfo, new Refused(Refusal.TOO_MANY_CONNECTIONS));
         }
-        RoutedConnection displaced = connectionsOf(richer).findFirst().orElseThrow();
-        left(displaced);
+        RoutedConnection displaced = connectionsOf(largestKeyspace).findFirst().orElseThrow();
+        remove(displaced);
         Runnable action = addBinding(routed, clientInfo, wanted);
         return () -> {
-            displaced.cut();
+            displaced.abort();
             action.run();
         };
     }
 
     private Runnable addBinding(RoutedConnection routed, ClientInfo clientInfo, Verdict verdict) {
         bindings.put(routed, new Binding(clientInfo, verdict, chosenClusterId(clientInfo)));
-        quotas.add(owner(verdict));
+        quotas.add(quotaOwner(verdict));
         if (verdict instanceof Refused) {
             unrouted.add(routed);
         }
         return switch (verdict) {
             case ToMain _ -> routed::serveMain;
             case ToReplica(Replica replica) -> () -> routed.serve(replica);
-            case Waiting _ -> routed::await;
+            case Waiting _ -> routed::waitForKeyspace;
             case Refused(Refusal why) -> () -> routed.refuse(clientInfo, why);
         };
     }
 
     private long chosenClusterId(ClientInfo clientInfo) {
-        return reviewedRules().choose(clientInfo) instanceof RoutingDecision.To(Keyspace keyspace)
+        return reviewedRules().choose(clientInfo)
+                        instanceof RoutingDecision.ToKeyspace(Keyspace keyspace)
                 ? keyspace.clusterId()
                 : 0;
     }
 
-    private static Object owner(Verdict verdict) {
+    private static Object quotaOwner(Verdict verdict) {
         return switch (verdict) {
             case ToMain _ -> ConnectionQuotas.MAIN;
             case ToReplica(Replica replica) -> replica.clusterId();

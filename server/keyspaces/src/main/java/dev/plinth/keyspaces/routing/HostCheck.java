@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class HostCheck {
     private static final AsciiString AUTHORITY = AsciiString.cached(":authority");
-    private static final AsciiString SENT_BY_BROWSERS = AsciiString.cached("sec-fetch-site");
+    private static final AsciiString BROWSER_ONLY_HEADER = AsciiString.cached("sec-fetch-site");
 
     /**
      * The response with status 421, after which a browser repeats the request on a new connection.
@@ -41,8 +41,8 @@ final class HostCheck {
 
     // The latest host that has passed the check, and the rules of that time. A client seldom uses a
     // second host.
-    private @Nullable AsciiString passed;
-    private @Nullable RoutingRules passedBy;
+    private @Nullable AsciiString lastValidHost;
+    private @Nullable RoutingRules rulesOfLastValidHost;
 
     private HostCheck(ClientInfo clientInfo, Supplier<RoutingRules> rules) {
         this.clientInfo = clientInfo;
@@ -53,9 +53,9 @@ final class HostCheck {
      * Checks all further requests of a connection to the member's own ports. Any thread may call
      * this.
      */
-    static void add(Channel channel, ClientInfo clientInfo, Supplier<RoutingRules> rules) {
+    static void install(Channel channel, ClientInfo clientInfo, Supplier<RoutingRules> rules) {
         HostCheck check = new HostCheck(clientInfo, rules);
-        channel.attr(ConnectionHandler.SCREEN).set(check::screen);
+        channel.attr(ConnectionHandler.REQUEST_FILTER).set(check::refuseIfMisdirected);
         channel.attr(HttpConnection.IS_MISDIRECTED)
                 .set(request ->
                         check.isMisdirected(
@@ -68,18 +68,18 @@ final class HostCheck {
      * pass.
      */
     @SuppressWarnings("ReferenceEquality") // the rules are replaced when they change
-    private @Nullable StreamListener screen(ServerStream stream, RequestHead head) {
+    private @Nullable StreamListener refuseIfMisdirected(ServerStream stream, RequestHead head) {
         AsciiString authority = head.get(AUTHORITY);
         AsciiString host = authority == null ? head.get(HttpHeaderNames.HOST) : authority;
         RoutingRules currentRules = rules.get();
-        if (host == null || (currentRules == passedBy && host.equals(passed))) {
+        if (host == null || (currentRules == rulesOfLastValidHost && host.equals(lastValidHost))) {
             return null;
         }
-        if (isMisdirected(host.toString(), head.get(SENT_BY_BROWSERS) != null)) {
+        if (isMisdirected(host.toString(), head.get(BROWSER_ONLY_HEADER) != null)) {
             return StreamListener.refusing(stream, head, MISDIRECTED);
         }
-        passed = host;
-        passedBy = currentRules;
+        lastValidHost = host;
+        rulesOfLastValidHost = currentRules;
         return null;
     }
 

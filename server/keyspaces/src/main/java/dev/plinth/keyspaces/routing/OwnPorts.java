@@ -22,10 +22,10 @@ final class OwnPorts {
     private final List<ListenUrl> hosts;
     private final Opener opener;
     private final Log log;
-    private final Map<ListenUrl, AutoCloseable> open = new HashMap<>();
-    private final Map<Integer, String> troubles = new ConcurrentHashMap<>();
+    private final Map<ListenUrl, AutoCloseable> listeners = new HashMap<>();
+    private final Map<Integer, String> errorsByPort = new ConcurrentHashMap<>();
 
-    /** The ports of the last {@link #follow}; null unless it has opened all of them. */
+    /** The ports of the last {@link #openExactly}; null unless it has opened all of them. */
     private @Nullable Set<Integer> settledPorts;
 
     OwnPorts(List<ListenUrl> clientUrls, Opener opener, Log log) {
@@ -46,64 +46,65 @@ final class OwnPorts {
      *
      * @return false if a port could not be opened, which the next call tries again
      */
-    synchronized boolean follow(Set<Integer> ports) {
+    synchronized boolean openExactly(Set<Integer> ports) {
         // This is the usual case, because every change of a replica causes a call with the same
         // ports.
         if (ports.equals(settledPorts)) {
             return true;
         }
         settledPorts = null;
-        for (ListenUrl url : List.copyOf(open.keySet())) {
+        for (ListenUrl url : List.copyOf(listeners.keySet())) {
             if (!ports.contains(url.port())) {
                 close(url);
             }
         }
-        troubles.keySet().retainAll(ports);
+        errorsByPort.keySet().retainAll(ports);
         for (int port : ports) {
-            String trouble = open(port);
-            if (trouble == null) {
-                if (troubles.remove(port) != null) {
+            String error = open(port);
+            if (error == null) {
+                if (errorsByPort.remove(port) != null) {
                     log.info("opened the port of a keyspace at last", "port", port);
                 }
-            } else if (!trouble.equals(troubles.put(port, trouble))) {
+            } else if (!error.equals(errorsByPort.put(port, error))) {
+                // The error is new or has changed.
                 log.warn(
                         "cannot open the port of a keyspace; will keep trying",
                         "port",
                         port,
                         "error",
-                        trouble);
+                        error);
             }
         }
-        settledPorts = troubles.isEmpty() ? Set.copyOf(ports) : null;
-        return troubles.isEmpty();
+        settledPorts = errorsByPort.isEmpty() ? Set.copyOf(ports) : null;
+        return errorsByPort.isEmpty();
     }
 
     /** Opens a port on each host, and returns why that has failed; null if it has succeeded. */
     private @Nullable String open(int port) {
-        String trouble = hosts.isEmpty() ? "--listen-client-urls has only Unix sockets" : null;
+        String error = hosts.isEmpty() ? "--listen-client-urls has only Unix sockets" : null;
         for (ListenUrl host : hosts) {
             ListenUrl url = withPort(host, port);
             try {
-                if (!open.containsKey(url)) {
-                    open.put(url, opener.listen(url));
+                if (!listeners.containsKey(url)) {
+                    listeners.put(url, opener.listen(url));
                 }
             } catch (IOException e) {
-                trouble = String.valueOf(e.getMessage());
+                error = String.valueOf(e.getMessage());
             }
         }
-        return trouble;
+        return error;
     }
 
     private void close(ListenUrl url) {
         try {
-            Objects.requireNonNull(open.remove(url)).close();
+            Objects.requireNonNull(listeners.remove(url)).close();
         } catch (Exception e) {
             log.error("cannot close the port of a keyspace", e, "port", url.port());
         }
     }
 
     /** Why a port could not be opened; otherwise null. This does not block. */
-    @Nullable String trouble(int port) {
-        return troubles.get(port);
+    @Nullable String whyNotOpen(int port) {
+        return errorsByPort.get(port);
     }
 }

@@ -38,7 +38,7 @@ public enum Refusal {
      * clients keep sending to a member that responds with errors, and avoid only one that closes
      * the connection.
      */
-    boolean sendsElsewhere() {
+    boolean mayOtherMemberServe() {
         return this == UNCONFIRMED || this == NOT_RUNNING_HERE || this == TOO_MANY_CONNECTIONS;
     }
 
@@ -79,8 +79,8 @@ public enum Refusal {
     }
 
     /**
-     * Cuts a name to 255 characters. A client can send a name of 64 KiB, but no valid one is
-     * longer.
+     * Cuts a name to 255 characters, which is enough for every valid name. A client could send 64
+     * KiB.
      */
     static String shortened(String name) {
         return name.substring(0, Math.min(name.length(), 255));

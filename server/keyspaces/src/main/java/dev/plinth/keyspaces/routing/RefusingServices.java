@@ -29,39 +29,44 @@ final class RefusingServices implements DispatchedHttp {
 
     private final Status status;
     private final @Nullable StatusEndpoints probes;
-    private final Runnable report;
+    private final Runnable reportRefusal;
 
-    private RefusingServices(Status status, @Nullable StatusEndpoints probes, Runnable report) {
+    private RefusingServices(
+            Status status, @Nullable StatusEndpoints probes, Runnable reportRefusal) {
         this.status = status;
         this.probes = probes;
-        this.report = report;
+        this.reportRefusal = reportRefusal;
     }
 
     /**
-     * Returns the services for a refused connection. A client that merely lacks a certificate for
-     * the main store may still call the health checks. Otherwise the health checks of an
-     * orchestrator would fail as soon as the first keyspace gets a client name, which closes the
-     * main store, and it would restart all members.
+     * Returns the services for a refused connection. A client whose certificate is merely not
+     * listed for the main store may still call the health checks. The reason: the main store closes
+     * to unlisted clients as soon as the first keyspace gets a client name. An orchestrator's
+     * health checks would then fail, and it would restart all members.
      *
      * @param main the main store's services; null while it is not served. A gRPC client then gets
      *     no error, and only sees its connection end
-     * @param report logs and counts the refusal. It runs at least once, unless the client only
-     *     calls health checks
+     * @param reportRefusal logs and counts the refusal. It runs at least once, unless the client
+     *     only calls health checks
      */
     static Destination of(
-            ClientInfo clientInfo, Refusal why, @Nullable StoreServices main, Runnable report) {
+            ClientInfo clientInfo,
+            Refusal why,
+            @Nullable StoreServices main,
+            Runnable reportRefusal) {
         Status status = why.status(clientInfo);
         boolean mayProbe = why == Refusal.NOT_LISTED_FOR_MAIN;
         if (!mayProbe) {
-            report.run();
+            reportRefusal.run();
         }
-        if (main == null || why.sendsElsewhere()) {
+        if (main == null || why.mayOtherMemberServe()) {
             // Offer no gRPC methods, so that a gRPC client's connection is closed.
-            return new Destination(null, new RefusingServices(status, /* probes= */ null, report));
+            return new Destination(
+                    null, new RefusingServices(status, /* probes= */ null, reportRefusal));
         }
         Call.Handler refusal =
                 call -> {
-                    report.run();
+                    reportRefusal.run();
                     call.close(status);
                     return Call.Listener.NONE;
                 };
@@ -74,7 +79,7 @@ final class RefusingServices implements DispatchedHttp {
                         .toList();
         return new Destination(
                 new MethodTable(methods, _ -> Meter.NONE, MESSAGE_BYTES_MAX),
-                new RefusingServices(status, mayProbe ? main.endpoints() : null, report));
+                new RefusingServices(status, mayProbe ? main.endpoints() : null, reportRefusal));
     }
 
     private static boolean isProbe(ServedMethod method) {
@@ -93,7 +98,7 @@ final class RefusingServices implements DispatchedHttp {
                 || route == null
                 || !route.isProbe()
                 || !probes.handle(request.method(), uri, request.headers(), response)) {
-            report.run();
+            reportRefusal.run();
             HttpConnection.refuse(
                     response,
                     status.getCode() == Status.Code.UNAVAILABLE

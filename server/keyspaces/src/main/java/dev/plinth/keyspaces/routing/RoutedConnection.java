@@ -3,9 +3,9 @@ package dev.plinth.keyspaces.routing;
 import dev.plinth.keyspaces.replica.Replica;
 
 /**
- * A connection, as the {@link ConnectionRouter} sees it. It is served or refused at most once. Any
- * thread may call these methods, and {@link #cut} may arrive before a call that was decided
- * earlier.
+ * A client connection, as the {@link ConnectionRouter} sees it. The router hands it to the main
+ * store or to a keyspace's replica, or refuses it, at most once. Any thread may call these methods,
+ * so {@link #abort} may overtake a call that the router decided on earlier.
  */
 public interface RoutedConnection {
     void serveMain();
@@ -16,10 +16,10 @@ public interface RoutedConnection {
 
     /**
      * Makes the connection wait, because its keyspace may be ready in a moment. The connection
-     * calls {@link ConnectionRouter#giveUp} after a while, and may be told to wait again.
+     * calls {@link ConnectionRouter#waitTimedOut} after a while, and may be told to wait again.
      */
-    void await();
+    void waitForKeyspace();
 
     /** Closes the connection without sending an error. */
-    void cut();
+    void abort();
 }

@@ -30,7 +30,10 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Carries out the decisions of the {@link ConnectionRouter} on sockets. Any thread may use it. */
+/**
+ * Applies the decisions of the {@link ConnectionRouter} to clients' Netty channels. Each channel is
+ * served by the main store or a keyspace, made to wait, or refused. Any thread may use it.
+ */
 final class RoutedSockets {
     /** How long a connection waits for a keyspace before the router decides again. */
     private static final long WAIT_SECONDS = 2;
@@ -43,9 +46,9 @@ final class RoutedSockets {
 
     private final ConnectionRouter router;
     private final ClientPorts ports;
-    private final UnaryOperator<String> mainMetrics;
+    private final UnaryOperator<String> mainMetricsFilter;
     private final Consumer<Refusal> onRefusal;
-    private final LogRateLimiter warnings;
+    private final LogRateLimiter warningLimiter;
     private final Log log;
     private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
     private final Set<Connection> awaitingMain = ConcurrentHashMap.newKeySet();
@@ -54,24 +57,24 @@ final class RoutedSockets {
     /**
      * @param heldBytesMax how much memory all connections except the main store's may hold
      *     together, besides the memory of their calls
-     * @param mainMetrics filters the metrics for the main store's clients
+     * @param mainMetricsFilter filters the metrics for the main store's clients
      */
     RoutedSockets(
             ConnectionRouter router,
             ClientPorts ports,
             long heldBytesMax,
-            UnaryOperator<String> mainMetrics,
+            UnaryOperator<String> mainMetricsFilter,
             Consumer<Refusal> onRefusal,
             InstantSource clock,
             Log log) {
         this.router = router;
         this.ports = ports;
-        this.mainMetrics = mainMetrics;
+        this.mainMetricsFilter = mainMetricsFilter;
         this.onRefusal = onRefusal;
-        this.warnings = new LogRateLimiter(clock);
+        this.warningLimiter = new LogRateLimiter(clock);
         this.log = log;
-        this.memory = new ConnectionMemory(heldBytesMax, this::warnOfCut);
-        var _ = ports.mainServed().thenRun(this::serveAwaitingMain);
+        this.memory = new ConnectionMemory(heldBytesMax, this::warnOfClosedConnection);
+        var _ = ports.mainServicesReady().thenRun(this::serveAwaitingMain);
     }
 
     private void serveAwaitingMain() {
@@ -83,7 +86,7 @@ final class RoutedSockets {
     }
 
     /**
-     * Reads the names with which a connection has come in.
+     * Reads a connection's TLS server name, and the name in its client certificate.
      *
      * @param port a keyspace's own port; 0 for any client port of the member
      */
@@ -91,7 +94,7 @@ final class RoutedSockets {
         RemoteIdentity tls = RemoteIdentity.of(channel);
         if (tls != null) {
             return new ClientInfo(
-                    port, tls.serverName(), tls.commonName(), /* isPlainSocket= */ false);
+                    port, tls.serverName(), tls.commonName(), /* isPlainUnixSocket= */ false);
         }
         // A closed connection may have no address, so the listener's address must tell whether this
         // is a Unix socket.
@@ -100,7 +103,8 @@ final class RoutedSockets {
                 port,
                 /* serverName= */ "",
                 /* clientName= */ "",
-                /* isPlainSocket= */ address != null && !(address instanceof InetSocketAddress));
+                /* isPlainUnixSocket= */ address != null
+                        && !(address instanceof InetSocketAddress));
     }
 
     /**
@@ -108,22 +112,22 @@ final class RoutedSockets {
      *
      * @param port a keyspace's own port; 0 for any client port of the member
      */
-    Router router(int port) {
+    Router listenerRouter(int port) {
         return new Router() {
             @Override
             public void accepted(Channel channel) {
                 Connection connection = connection(channel);
-                memory.addNew(channel, ConnectionQuotas.UNROUTED);
-                router.accepted(connection);
-                connection.leaveOnClose();
+                memory.addAccepted(channel, ConnectionQuotas.UNROUTED);
+                router.addHandshaking(connection);
+                connection.removeFromRouterOnClose();
             }
 
             @Override
             public void route(Channel channel, Consumer<Destination> serve) {
                 Connection connection = connection(channel);
-                connection.serve = serve;
-                router.arrived(connection, identifyAndCheckHosts(channel, port));
-                connection.leaveOnClose();
+                connection.onDestination = serve;
+                router.route(connection, identifyAndCheckHosts(channel, port));
+                connection.removeFromRouterOnClose();
             }
         };
     }
@@ -132,8 +136,8 @@ final class RoutedSockets {
     void adopt(Channel channel) {
         Connection connection = connection(channel);
         router.adopt(connection, identifyAndCheckHosts(channel, /* port= */ 0));
-        connection.leaveOnClose();
-        var _ = main(); // installs the filter for the metrics
+        connection.removeFromRouterOnClose();
+        var _ = installFilterAndGetMainServices(); // installs the filter for the metrics
     }
 
     /**
@@ -142,7 +146,7 @@ final class RoutedSockets {
     private ClientInfo identifyAndCheckHosts(Channel channel, int port) {
         ClientInfo clientInfo = clientInfo(channel, port);
         if (port == 0) {
-            HostCheck.add(channel, clientInfo, router::reviewedRules);
+            HostCheck.install(channel, clientInfo, router::reviewedRules);
         }
         return clientInfo;
     }
@@ -151,16 +155,16 @@ final class RoutedSockets {
      * Returns the main store's services, and installs the filter for their metrics. Returns null if
      * they have not started yet.
      */
-    private @Nullable StoreServices main() {
-        StoreServices main = ports.main();
+    private @Nullable StoreServices installFilterAndGetMainServices() {
+        StoreServices main = ports.mainServices();
         if (main != null) {
-            main.endpoints().filterMetricsWith(mainMetrics);
+            main.endpoints().filterMetricsWith(mainMetricsFilter);
         }
         return main;
     }
 
-    private void warnOfCut(Channel channel) {
-        if (warnings.take()) {
+    private void warnOfClosedConnection(Channel channel) {
+        if (warningLimiter.tryAcquire()) {
             log.warn(
                     "closed a client connection, because those of keyspaces hold too much data"
                             + " that is not read",
@@ -180,19 +184,19 @@ final class RoutedSockets {
         return services.compute(
                 replica.clusterId(),
                 (_, known) ->
-                        known != null && known.areOf(replica)
+                        known != null && known.belongTo(replica)
                                 ? known
                                 : new TenantServices(replica, ports));
     }
 
     void forgetClosedReplicas(LocalKeyspaces keyspaces) {
         services.entrySet()
-                .removeIf(entry -> !entry.getValue().areOf(keyspaces.replica(entry.getKey())));
+                .removeIf(entry -> !entry.getValue().belongTo(keyspaces.replica(entry.getKey())));
     }
 
     private final class Connection implements RoutedConnection {
         private final Channel channel;
-        private volatile @Nullable Consumer<Destination> serve;
+        private volatile @Nullable Consumer<Destination> onDestination;
 
         Connection(Channel channel) {
             this.channel = channel;
@@ -202,29 +206,29 @@ final class RoutedSockets {
          * Makes the router forget this connection when it closes. Call this after each call that
          * adds it to the router, because it may have closed before that call.
          */
-        void leaveOnClose() {
-            var _ = channel.closeFuture().addListener(_ -> router.left(this));
+        void removeFromRouterOnClose() {
+            var _ = channel.closeFuture().addListener(_ -> router.remove(this));
         }
 
-        private void leadTo(Destination destination) {
-            Objects.requireNonNull(serve).accept(destination);
+        private void routeTo(Destination destination) {
+            Objects.requireNonNull(onDestination).accept(destination);
         }
 
         @Override
         public void serveMain() {
-            StoreServices main = main();
+            StoreServices main = installFilterAndGetMainServices();
             if (main == null) {
                 // The port has opened early for the keyspaces, and the main store is not ready.
                 // Without keyspaces, this client would have to wait too.
                 awaitingMain.add(this);
                 var _ = channel.closeFuture().addListener(_ -> awaitingMain.remove(this));
                 // It may have become ready before this connection was added.
-                if (ports.main() != null) {
+                if (ports.mainServices() != null) {
                     serveAwaitingMain();
                 }
             } else {
                 memory.exempt(channel);
-                leadTo(main.destination());
+                routeTo(main.destination());
             }
         }
 
@@ -233,21 +237,21 @@ final class RoutedSockets {
             TenantServices tenant = servicesOf(replica);
             StoreServices built;
             try {
-                built = tenant.connected();
+                built = tenant.addConnection();
             } catch (RejectedExecutionException _) {
                 // The replica has closed since the decision.
-                cut();
+                abort();
                 return;
             } catch (StartException | RuntimeException e) {
-                if (warnings.take()) {
+                if (warningLimiter.tryAcquire()) {
                     log.error("cannot serve a client of a keyspace", e);
                 }
-                cut();
+                abort();
                 return;
             }
-            var _ = channel.closeFuture().addListener(_ -> tenant.disconnected());
+            var _ = channel.closeFuture().addListener(_ -> tenant.removeConnection());
             memory.add(channel, replica.clusterId(), /* areCallsCharged= */ true);
-            leadTo(built.destination());
+            routeTo(built.destination());
         }
 
         @Override
@@ -257,14 +261,14 @@ final class RoutedSockets {
                     () -> {
                         if (!isReported.getAndSet(true)) {
                             onRefusal.accept(why);
-                            if (warnings.take()) {
+                            if (warningLimiter.tryAcquire()) {
                                 warn(clientInfo, why);
                             }
                         }
                     };
-            after(REFUSED_SECONDS, this::cut);
+            scheduleUnlessClosed(REFUSED_SECONDS, this::abort);
             memory.add(channel, ConnectionQuotas.UNROUTED, /* areCallsCharged= */ false);
-            leadTo(RefusingServices.of(clientInfo, why, ports.main(), report));
+            routeTo(RefusingServices.of(clientInfo, why, ports.mainServices(), report));
         }
 
         private void warn(ClientInfo clientInfo, Refusal why) {
@@ -283,11 +287,11 @@ final class RoutedSockets {
         }
 
         @Override
-        public void await() {
-            after(WAIT_SECONDS, () -> router.giveUp(this));
+        public void waitForKeyspace() {
+            scheduleUnlessClosed(WAIT_SECONDS, () -> router.waitTimedOut(this));
         }
 
-        private void after(long seconds, Runnable task) {
+        private void scheduleUnlessClosed(long seconds, Runnable task) {
             var pending = channel.eventLoop().schedule(task, seconds, TimeUnit.SECONDS);
             ChannelFutureListener cancel = _ -> pending.cancel(false);
             var _ = channel.closeFuture().addListener(cancel);
@@ -297,8 +301,8 @@ final class RoutedSockets {
         }
 
         @Override
-        public void cut() {
-            var _ = ConnectionHandler.cut(channel);
+        public void abort() {
+            var _ = ConnectionHandler.closeAbruptly(channel);
         }
     }
 }

@@ -13,7 +13,7 @@ public sealed interface RoutingDecision {
      * The connection goes to a keyspace that admits it. The keyspace may be in any state, even
      * deleted.
      */
-    record To(Keyspace keyspace) implements RoutingDecision {}
+    record ToKeyspace(Keyspace keyspace) implements RoutingDecision {}
 
     /** No store admits the connection. */
     record Refused(Refusal why) implements RoutingDecision {}

@@ -36,27 +36,28 @@ public final class RoutingRules {
     private final Set<String> mainClientNames;
     private final Set<String> retiredClientNames;
     private final Set<String> retiredServerNames;
-    private final Set<String> fences;
+    private final Set<String> fencedRouteKeys;
     private final Set<Integer> ports;
-    private final boolean knowsServerNames;
-    private final boolean guardsMain;
+    private final boolean refusesUnknownServerNames;
+    private final boolean mainAdmitsOnlyListed;
 
     /**
      * @param memberUrls the client URLs of the members, whose hosts lead to the main store
      */
     public RoutingRules(Catalog catalog, Collection<String> memberUrls) {
         Set<String> liveNames = new HashSet<>();
-        // Active keyspaces come first, so that they get an address which a deleted keyspace, or the
-        // new one of a restore, has too.
+        // Active keyspaces come first, so that they win if a deleted keyspace, or the new keyspace
+        // of a restore, has the same address.
         for (Keyspace each : catalog.keyspaces().stream().sorted(BY_STATE).toList()) {
             Address address = each.address();
             if (address.port() != 0) {
                 byPort.putIfAbsent(address.port(), each);
             }
             address.serverNames()
-                    .forEach(name -> byServerName.putIfAbsent(ClientInfo.normal(name), each));
-            // Of the keyspaces with one name, only the first live one has its client names counted.
-            // Deleted ones count only if no live one has their name.
+                    .forEach(name ->
+                            byServerName.putIfAbsent(ClientInfo.normalizeServerName(name), each));
+            // If several keyspaces have the same name, use the client names of only the first live
+            // one. Use those of deleted keyspaces only if no live keyspace has their name.
             boolean isCurrent =
                     each.state() == State.DELETED
                             ? !liveNames.contains(each.name())
@@ -72,17 +73,20 @@ public final class RoutingRules {
                         .filter(each -> each.state() != State.DELETED)
                         .map(each -> each.address().port())
                         .collect(Collectors.toUnmodifiableSet());
-        guardsMain = catalog.access().guardsMain();
-        knowsServerNames = !byServerName.isEmpty() || !catalog.retired().serverNames().isEmpty();
+        mainAdmitsOnlyListed = catalog.access().mainAdmitsOnlyListed();
+        refusesUnknownServerNames =
+                !byServerName.isEmpty() || !catalog.retiredNames().serverNames().isEmpty();
         byServerName.remove("");
-        mainClientNames = Set.copyOf(catalog.main().clientNames());
-        retiredClientNames = Set.copyOf(catalog.retired().clientNames());
-        retiredServerNames = Set.copyOf(catalog.retired().serverNames());
-        fences = catalog.fences().keySet();
+        mainClientNames = Set.copyOf(catalog.mainAddress().clientNames());
+        retiredClientNames = Set.copyOf(catalog.retiredNames().clientNames());
+        retiredServerNames = Set.copyOf(catalog.retiredNames().serverNames());
+        fencedRouteKeys = catalog.fences().keySet();
         mainServerNames.add("localhost");
-        memberUrls.forEach(url -> mainServerNames.add(ClientInfo.normal(hostOf(url))));
+        memberUrls.forEach(url -> mainServerNames.add(ClientInfo.normalizeServerName(hostOf(url))));
         mainServerNames.removeAll(retiredServerNames);
-        catalog.main().serverNames().forEach(name -> mainServerNames.add(ClientInfo.normal(name)));
+        catalog.mainAddress()
+                .serverNames()
+                .forEach(name -> mainServerNames.add(ClientInfo.normalizeServerName(name)));
         mainServerNames.add(""); // a connection without a server name
     }
 
@@ -112,27 +116,28 @@ public final class RoutingRules {
         if (clientInfo.port() != 0) {
             return decideAccess(byPort.get(clientInfo.port()), client);
         }
-        if (clientInfo.isPlainSocket()) {
+        if (clientInfo.isPlainUnixSocket()) {
             // The permissions of the socket's file guard it. This is the way back in for a
             // locked-out operator.
             return RoutingDecision.MAIN;
         }
         Keyspace named = byServerName.get(clientInfo.serverName());
         if (named != null
-                || (knowsServerNames && !mainServerNames.contains(clientInfo.serverName()))) {
+                || (refusesUnknownServerNames
+                        && !mainServerNames.contains(clientInfo.serverName()))) {
             return decideAccess(named, client);
         }
         if (mainClientNames.contains(client)) {
             return RoutingDecision.MAIN;
         }
-        List<Keyspace> listing = byClientName.get(client);
-        if (listing != null) {
-            return oneOf(listing);
+        List<Keyspace> withClientName = byClientName.get(client);
+        if (withClientName != null) {
+            return chooseByClientName(withClientName);
         }
         if (retiredClientNames.contains(client)) {
             return new RoutingDecision.Refused(Refusal.NOT_ENTITLED);
         }
-        return guardsMain
+        return mainAdmitsOnlyListed
                 ? new RoutingDecision.Refused(Refusal.NOT_LISTED_FOR_MAIN)
                 : RoutingDecision.MAIN;
     }
@@ -151,7 +156,7 @@ public final class RoutingRules {
     }
 
     private boolean isFenced(ClientRoute.Kind kind, String name) {
-        return fences.contains(new ClientRoute(kind, name).key());
+        return fencedRouteKeys.contains(new ClientRoute(kind, name).key());
     }
 
     /**
@@ -172,19 +177,23 @@ public final class RoutingRules {
      *     it dials as the server name, so all its hosts count
      */
     boolean isMisdirected(ClientInfo clientInfo, String host, boolean isBrowser) {
-        ClientInfo meant =
+        ClientInfo withHostAsServerName =
                 new ClientInfo(
-                        /* port= */ 0, host, clientInfo.clientName(), clientInfo.isPlainSocket());
-        String name = meant.serverName();
+                        /* port= */ 0,
+                        host,
+                        clientInfo.clientName(),
+                        clientInfo.isPlainUnixSocket());
+        String name = withHostAsServerName.serverName();
         boolean isOfKeyspace =
                 byServerName.containsKey(name)
                         || (retiredServerNames.contains(name) && !mainServerNames.contains(name));
-        return (isOfKeyspace || isBrowser) && !choose(meant).equals(choose(clientInfo));
+        return (isOfKeyspace || isBrowser)
+                && !choose(withHostAsServerName).equals(choose(clientInfo));
     }
 
     /** Whether the main store admits only the client names that it lists. */
-    boolean guardsMain() {
-        return guardsMain;
+    boolean mainAdmitsOnlyListed() {
+        return mainAdmitsOnlyListed;
     }
 
     private RoutingDecision decideAccess(@Nullable Keyspace keyspace, String client) {
@@ -192,11 +201,14 @@ public final class RoutingRules {
             return new RoutingDecision.Refused(Refusal.UNKNOWN_NAME);
         }
         return admits(keyspace, client)
-                ? new RoutingDecision.To(keyspace)
+                ? new RoutingDecision.ToKeyspace(keyspace)
                 : new RoutingDecision.Refused(Refusal.NOT_ENTITLED);
     }
 
-    /** Whether a certificate gives access to a keyspace, once its connection has chosen that. */
+    /**
+     * Whether a client name gives access to the keyspace that its connection has chosen. A keyspace
+     * that lists no names admits every client that is not a {@linkplain #isTenant tenant}.
+     */
     public boolean admits(Keyspace keyspace, String clientName) {
         List<String> listed = keyspace.address().clientNames();
         return listed.isEmpty() ? !isTenant(clientName) : listed.contains(clientName);
@@ -204,21 +216,22 @@ public final class RoutingRules {
 
     /**
      * Chooses among the keyspaces that list a client name. A keyspace without a port or server name
-     * goes first, since nothing else leads to it. It does so even when it is deleted, because its
-     * clients would otherwise end up in another keyspace that lists them.
+     * is preferred, since nothing else leads to it. It is preferred even when it is deleted,
+     * because its clients would otherwise end up in another keyspace that lists them.
      */
-    private static RoutingDecision oneOf(List<Keyspace> listing) {
-        List<Keyspace> unaddressed =
-                listing.stream()
+    private static RoutingDecision chooseByClientName(List<Keyspace> withClientName) {
+        List<Keyspace> withOnlyClientNames =
+                withClientName.stream()
                         .filter(each ->
                                 each.address().port() == 0
                                         && each.address().serverNames().isEmpty())
                         .toList();
-        List<Keyspace> candidates = unaddressed.isEmpty() ? listing : unaddressed;
+        List<Keyspace> candidates =
+                withOnlyClientNames.isEmpty() ? withClientName : withOnlyClientNames;
         // Deleted keyspaces are last in the list, so this checks for a second live one.
         return candidates.size() > 1 && candidates.get(1).state() != State.DELETED
                 ? new RoutingDecision.Refused(Refusal.AMBIGUOUS)
-                : new RoutingDecision.To(candidates.getFirst());
+                : new RoutingDecision.ToKeyspace(candidates.getFirst());
     }
 
     /** Whether a certificate is, or was, that of a keyspace, and is not also the main store's. */

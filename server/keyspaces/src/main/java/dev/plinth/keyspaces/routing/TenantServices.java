@@ -8,8 +8,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds the gRPC and HTTP services that a keyspace's replica offers its clients. They are built at
- * their first use, and have timers only while a client is connected. Thread-safe.
+ * Holds the gRPC and HTTP services that a keyspace's replica offers its clients, the
+ * <em>tenant</em>. The services are built at their first use, and their timers run only while a
+ * client is connected. Thread-safe.
  */
 final class TenantServices {
     private final Replica replica;
@@ -24,7 +25,7 @@ final class TenantServices {
     }
 
     /** Whether these are the services of this very replica, and not of an earlier start of it. */
-    boolean areOf(@Nullable Replica other) {
+    boolean belongTo(@Nullable Replica other) {
         return replica.equals(other);
     }
 
@@ -35,7 +36,7 @@ final class TenantServices {
                             new StoreServices.Store(
                                     replica.services(),
                                     replica.watchdog(),
-                                    replica.addedCalls(),
+                                    replica.extensionCalls(),
                                     Map.of(),
                                     TenantMethods::guard));
         }
@@ -43,10 +44,10 @@ final class TenantServices {
     }
 
     /**
-     * Counts a new connection, and returns the services. Unless this throws, {@link #disconnected}
-     * must follow.
+     * Counts a new connection, and returns the services. Unless this throws, {@link
+     * #removeConnection} must follow.
      */
-    synchronized StoreServices connected() throws StartException {
+    synchronized StoreServices addConnection() throws StartException {
         StoreServices built = get();
         if (connections == 0) {
             stopTimers = built.startTimers();
@@ -55,7 +56,7 @@ final class TenantServices {
         return built;
     }
 
-    synchronized void disconnected() {
+    synchronized void removeConnection() {
         connections--;
         if (connections == 0 && stopTimers != null) {
             stopTimers.run();

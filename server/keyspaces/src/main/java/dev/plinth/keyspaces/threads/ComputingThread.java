@@ -6,9 +6,9 @@ import java.util.function.DoubleSupplier;
 import java.util.function.LongConsumer;
 
 /**
- * A thread for hashes, defragmentations and {@code du}. Any number of keyspaces may run such a
- * thread. So each thread pauses in proportion to their number, and together they take no more cores
- * than a few threads would.
+ * A thread for long computations: hashes, defragmentations and {@code plinth ctl du}. Any number of
+ * keyspaces may run one at the same time. The more of these threads are working, the longer each
+ * one pauses, so that together they use only a few cores.
  */
 final class ComputingThread extends Thread implements Paced {
     /** The thread works for at least this long between two pauses. */
@@ -20,31 +20,31 @@ final class ComputingThread extends Thread implements Paced {
      */
     private static final long BURST_NANOS_MAX = 10_000_000;
 
-    private final DoubleSupplier load;
+    private final DoubleSupplier threadsPerCore;
     private final Clock clock;
     private final LongConsumer pause;
-    private long beginNanos;
+    private long burstStartNanos;
 
     /**
-     * @param load returns the number of such threads that are working, divided by the number of
-     *     cores that they may use
+     * @param threadsPerCore returns the number of such threads that are working, divided by the
+     *     number of cores that they may use
      * @param pause waits for the given nanoseconds, or until an interrupt
      */
-    ComputingThread(Runnable work, DoubleSupplier load, Clock clock, LongConsumer pause) {
+    ComputingThread(Runnable work, DoubleSupplier threadsPerCore, Clock clock, LongConsumer pause) {
         super(work, "shared-compute");
         setDaemon(true);
-        this.load = load;
+        this.threadsPerCore = threadsPerCore;
         this.clock = clock;
         this.pause = pause;
-        this.beginNanos = clock.monotonicNanos();
+        this.burstStartNanos = clock.monotonicNanos();
     }
 
     @Override
     public void giveWay() {
-        long workedNanos = Math.min(clock.monotonicNanos() - beginNanos, BURST_NANOS_MAX);
+        long workedNanos = Math.min(clock.monotonicNanos() - burstStartNanos, BURST_NANOS_MAX);
         if (workedNanos >= BURST_NANOS_MIN) {
-            pause.accept((long) (workedNanos * Math.max(0, load.getAsDouble() - 1)));
-            beginNanos = clock.monotonicNanos();
+            pause.accept((long) (workedNanos * Math.max(0, threadsPerCore.getAsDouble() - 1)));
+            burstStartNanos = clock.monotonicNanos();
         }
     }
 }

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A pool of threads that divide their time between keyspaces. Each keyspace has a {@link Share},
- * and the next task comes from the share that has used the least time. An idle share gets no credit
- * for its idle time, but it is ahead of the busy ones when it returns.
+ * and the next task comes from the share that has used the least time. A share cannot save up time
+ * while it is idle, but its next task goes ahead of those of the busy shares.
  *
  * <p>A task cannot be preempted. So a task that runs for long counts as <i>stuck</i>. It no longer
  * counts against the pool's <i>width</i>, the number of tasks that run at a time, and another
@@ -33,31 +33,32 @@ final class FairPool implements AutoCloseable {
     private static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
     /** After this long, a task is not just waiting for a core, so another thread would help. */
-    static final long ENDLESS_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    static final long LONG_TASK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
      * When this many shares wait, the pool is crowded, and slow tasks are probably waiting for a
      * core. Further threads would only take time from the event loops and the main store. So for
-     * {@link #CROWD_NANOS}, only tasks that have run for {@link #ENDLESS_NANOS} count as stuck.
-     * This does not apply to a share that runs several tasks, because one keyspace could then fill
-     * the pool.
+     * {@link #CROWDED_PERIOD_NANOS}, only tasks that have run for {@link #LONG_TASK_NANOS} count as
+     * stuck. A share that runs several tasks keeps the usual threshold, because otherwise one
+     * keyspace could fill the pool.
      */
-    static final int CROWD = 16;
+    static final int CROWDED_SHARES_MIN = 16;
 
-    static final long CROWD_NANOS = TimeUnit.SECONDS.toNanos(1);
+    static final long CROWDED_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
      * @param width how many tasks run at a time, besides those that are stuck
      * @param threadsMax how many tasks run at most, including those that are stuck
      * @param stuckNanos after how long a task counts as stuck
-     * @param servesEveryShare whether a share that runs no task gets a thread beyond {@code
-     *     threadsMax}, while the running tasks have lasted for {@link #ENDLESS_NANOS}
+     * @param servesEveryShare whether the pool may exceed {@code threadsMax} for a share that has
+     *     no running task. It does so only once the running tasks have lasted for {@link
+     *     #LONG_TASK_NANOS}
      */
     record Limits(int width, int threadsMax, long stuckNanos, boolean servesEveryShare) {}
 
     private final Limits limits;
     private final ThreadFactory threads;
-    private final ScheduledExecutorService alarms;
+    private final ScheduledExecutorService scheduler;
     private final Clock clock;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition taskEnded = lock.newCondition();
@@ -80,8 +81,8 @@ final class FairPool implements AutoCloseable {
     private final ArrayDeque<Worker> idle = new ArrayDeque<>();
 
     /**
-     * The highest used time of a share that has got a thread. A share that was idle starts again
-     * from at least this value.
+     * The highest {@code usedNanos} that any share had when it got a thread. A share that was idle
+     * starts again from at least this value.
      */
     private long floorNanos;
 
@@ -90,10 +91,11 @@ final class FairPool implements AutoCloseable {
     private boolean isDispatchScheduled;
     private boolean isClosed;
 
-    FairPool(Limits limits, ThreadFactory threads, ScheduledExecutorService alarms, Clock clock) {
+    FairPool(
+            Limits limits, ThreadFactory threads, ScheduledExecutorService scheduler, Clock clock) {
         this.limits = limits;
         this.threads = threads;
-        this.alarms = alarms;
+        this.scheduler = scheduler;
         this.clock = clock;
         this.crowdedUntilNanos = clock.monotonicNanos();
     }
@@ -137,7 +139,7 @@ final class FairPool implements AutoCloseable {
                     throw new RejectedExecutionException(waitingMax + " tasks are waiting");
                 }
                 tasks.add(task);
-                joinReady();
+                addToReady();
                 dispatch();
             } finally {
                 lock.unlock();
@@ -150,7 +152,7 @@ final class FairPool implements AutoCloseable {
             lock.lock();
             try {
                 isCancelled = true;
-                leaveReady();
+                removeFromReady();
                 dropped = List.copyOf(tasks);
                 tasks.clear();
                 for (Worker worker : busy) {
@@ -195,7 +197,7 @@ final class FairPool implements AutoCloseable {
         }
 
         /** Adds this share to the ready ones, if it has a task and may start it. */
-        private void joinReady() {
+        private void addToReady() {
             if (arrival == 0 && !tasks.isEmpty() && running < runningMax) {
                 usedNanos = Math.max(usedNanos, floorNanos);
                 arrival = ++arrivals;
@@ -203,7 +205,7 @@ final class FairPool implements AutoCloseable {
             }
         }
 
-        private void leaveReady() {
+        private void removeFromReady() {
             if (arrival != 0) {
                 ready.remove(this);
                 arrival = 0;
@@ -217,7 +219,7 @@ final class FairPool implements AutoCloseable {
         private @Nullable Share share;
         private @Nullable Runnable task;
         private long beginNanos;
-        private long advanceNanos;
+        private long prechargedNanos;
 
         private void run() {
             lock.lock();
@@ -263,11 +265,11 @@ final class FairPool implements AutoCloseable {
             // Clear the interrupt. Interrupts are sent under the lock, so none reaches another
             // keyspace's task.
             var _ = Thread.interrupted();
-            owner.leaveReady();
+            owner.removeFromReady();
             owner.lastTaskNanos = clock.monotonicNanos() - beginNanos;
-            owner.usedNanos += owner.lastTaskNanos - advanceNanos;
+            owner.usedNanos += owner.lastTaskNanos - prechargedNanos;
             owner.running--;
-            owner.joinReady();
+            owner.addToReady();
             if (owner.isCancelled) {
                 taskEnded.signalAll();
             }
@@ -279,17 +281,17 @@ final class FairPool implements AutoCloseable {
         }
 
         private void assign(Share owner, long nowNanos) {
-            owner.leaveReady();
+            owner.removeFromReady();
             floorNanos = Math.max(floorNanos, owner.usedNanos);
             share = owner;
             task = owner.tasks.remove();
             beginNanos = nowNanos;
             // Charge the duration of the share's last task in advance; finish corrects that.
             // Otherwise one share would take every thread that becomes free.
-            advanceNanos = owner.lastTaskNanos;
-            owner.usedNanos += advanceNanos;
+            prechargedNanos = owner.lastTaskNanos;
+            owner.usedNanos += prechargedNanos;
             owner.running++;
-            owner.joinReady();
+            owner.addToReady();
             busy.add(this);
             assigned.signal();
         }
@@ -307,21 +309,22 @@ final class FairPool implements AutoCloseable {
                 return;
             }
             long now = clock.monotonicNanos();
-            if (ready.size() >= CROWD) {
-                crowdedUntilNanos = now + CROWD_NANOS;
+            if (ready.size() >= CROWDED_SHARES_MIN) {
+                crowdedUntilNanos = now + CROWDED_PERIOD_NANOS;
             }
             boolean isCrowded = now - crowdedUntilNanos < 0;
             boolean hasRoom = hasRoom(now, isFull, isCrowded);
-            if (hasRoom && idle.isEmpty() && ThreadScheduling.isInBackground()) {
+            if (hasRoom && idle.isEmpty() && ThreadScheduling.mayHaveLowPriority()) {
                 // A new thread would inherit this thread's low priority, and could never raise it.
-                // So let the alarms' thread start it.
-                alarms.execute(this::dispatchAgain);
+                // So let the scheduler's thread start it.
+                scheduler.execute(this::lockAndDispatch);
                 return;
             }
             Worker worker = !hasRoom ? null : idle.isEmpty() ? newWorker() : idle.pop();
             if (worker == null) {
                 // Look again later, when a running task may have become stuck.
-                scheduleDispatch(Math.max(limits.stuckNanos(), isCrowded ? ENDLESS_NANOS / 4 : 0));
+                scheduleDispatch(
+                        Math.max(limits.stuckNanos(), isCrowded ? LONG_TASK_NANOS / 4 : 0));
                 return;
             }
             worker.assign(next, now);
@@ -334,15 +337,17 @@ final class FairPool implements AutoCloseable {
 
     /**
      * Whether fewer tasks than the pool's width are running without being stuck. See {@link Limits}
-     * and {@link #CROWD} for the cases in which a task is stuck only after {@link #ENDLESS_NANOS}.
+     * and {@link #CROWDED_SHARES_MIN} for the cases in which a task is stuck only after {@link
+     * #LONG_TASK_NANOS}.
      */
     private boolean hasRoom(long nowNanos, boolean isFull, boolean isCrowded) {
         int notStuck = 0;
         for (int i = 0; i < busy.size(); i++) {
             Worker worker = busy.get(i);
-            boolean mustBeEndless =
+            boolean usesLongThreshold =
                     isFull || (isCrowded && Objects.requireNonNull(worker.share).running == 1);
-            long stuckNanos = Math.max(limits.stuckNanos(), mustBeEndless ? ENDLESS_NANOS : 0);
+            long stuckNanos =
+                    Math.max(limits.stuckNanos(), usesLongThreshold ? LONG_TASK_NANOS : 0);
             notStuck += nowNanos - worker.beginNanos < stuckNanos ? 1 : 0;
         }
         return notStuck < limits.width();
@@ -362,7 +367,7 @@ final class FairPool implements AutoCloseable {
     private void scheduleDispatch(long nanos) {
         if (!isDispatchScheduled) {
             isDispatchScheduled = true;
-            var _ = alarms.schedule(this::runScheduledDispatch, nanos, TimeUnit.NANOSECONDS);
+            var _ = scheduler.schedule(this::runScheduledDispatch, nanos, TimeUnit.NANOSECONDS);
         }
     }
 
@@ -376,7 +381,7 @@ final class FairPool implements AutoCloseable {
         }
     }
 
-    private void dispatchAgain() {
+    private void lockAndDispatch() {
         lock.lock();
         try {
             dispatch();
@@ -386,7 +391,7 @@ final class FairPool implements AutoCloseable {
     }
 
     /** How many tasks have a thread. */
-    int running() {
+    int runningCount() {
         lock.lock();
         try {
             return busy.size();

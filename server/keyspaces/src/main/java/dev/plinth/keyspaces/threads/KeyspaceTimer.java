@@ -17,29 +17,30 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One keyspace's timer. The scheduler that all keyspaces share ({@code alarms}) only hands a task
- * to the keyspace's share of a pool, so a task that blocks delays no other keyspace.
+ * One keyspace's timer. All keyspaces use one scheduler, but it does not run their tasks. It only
+ * passes a due task to the keyspace's share of a thread pool, so a task that blocks delays no other
+ * keyspace.
  */
 final class KeyspaceTimer extends AbstractExecutorService implements ScheduledExecutorService {
     /** Longer delays and periods are cut to this, so that sums of times do not overflow. */
     private static final long DELAY_NANOS_MAX = Long.MAX_VALUE / 4;
 
     private final FairPool.Share share;
-    private final ScheduledExecutorService alarms;
+    private final ScheduledExecutorService sharedScheduler;
     private final Clock clock;
-    private final Set<Timed<?>> pending = ConcurrentHashMap.newKeySet();
+    private final Set<ScheduledTask<?>> pending = ConcurrentHashMap.newKeySet();
     private volatile boolean isShutdown;
 
     /**
      * @param share the keyspace's share of a pool, which must run only one task at a time
      */
-    KeyspaceTimer(FairPool.Share share, ScheduledExecutorService alarms, Clock clock) {
+    KeyspaceTimer(FairPool.Share share, ScheduledExecutorService sharedScheduler, Clock clock) {
         this.share = share;
-        this.alarms = alarms;
+        this.sharedScheduler = sharedScheduler;
         this.clock = clock;
     }
 
-    private final class Timed<V extends @Nullable Object> extends FutureTask<V>
+    private final class ScheduledTask<V extends @Nullable Object> extends FutureTask<V>
             implements ScheduledFuture<V> {
         /** The time between runs; 0 for a task that runs once. */
         private final long periodNanos;
@@ -48,17 +49,17 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
         private volatile long dueNanos;
         private @Nullable Future<?> alarm;
 
-        Timed(Callable<V> work, long periodNanos, boolean hasFixedRate) {
+        ScheduledTask(Callable<V> work, long periodNanos, boolean hasFixedRate) {
             super(work);
             this.periodNanos = Math.min(periodNanos, DELAY_NANOS_MAX);
             this.hasFixedRate = hasFixedRate;
         }
 
-        synchronized void planAt(long nanos) {
+        synchronized void scheduleAt(long nanos) {
             if (!isDone()) {
                 dueNanos = nanos;
                 alarm =
-                        alarms.schedule(
+                        sharedScheduler.schedule(
                                 () -> share.execute(this),
                                 getDelay(TimeUnit.NANOSECONDS),
                                 TimeUnit.NANOSECONDS);
@@ -70,7 +71,7 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
             if (periodNanos == 0) {
                 super.run();
             } else if (runAndReset()) {
-                planAt((hasFixedRate ? dueNanos : clock.monotonicNanos()) + periodNanos);
+                scheduleAt((hasFixedRate ? dueNanos : clock.monotonicNanos()) + periodNanos);
             }
         }
 
@@ -94,7 +95,8 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
         }
     }
 
-    private <V extends @Nullable Object> ScheduledFuture<V> plan(Timed<V> task, long delayNanos) {
+    private <V extends @Nullable Object> ScheduledFuture<V> scheduleFirstRun(
+            ScheduledTask<V> task, long delayNanos) {
         pending.add(task);
         // Check only after adding the task, so that either this method or the shutdown cancels the
         // task.
@@ -102,7 +104,7 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
             task.cancel(false);
             throw new RejectedExecutionException("the keyspace has stopped");
         }
-        task.planAt(clock.monotonicNanos() + Math.clamp(delayNanos, 0, DELAY_NANOS_MAX));
+        task.scheduleAt(clock.monotonicNanos() + Math.clamp(delayNanos, 0, DELAY_NANOS_MAX));
         return task;
     }
 
@@ -111,7 +113,9 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
         if (periodNanos <= 0) {
             throw new IllegalArgumentException("period of " + periodNanos + " ns");
         }
-        return plan(new Timed<>(Executors.callable(work), periodNanos, hasFixedRate), delayNanos);
+        return scheduleFirstRun(
+                new ScheduledTask<>(Executors.callable(work), periodNanos, hasFixedRate),
+                delayNanos);
     }
 
     @Override
@@ -122,21 +126,23 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
     @Override
     public <V extends @Nullable Object> ScheduledFuture<V> schedule(
             Callable<V> work, long delay, TimeUnit unit) {
-        return plan(
-                new Timed<>(work, /* periodNanos= */ 0, /* hasFixedRate= */ false),
+        return scheduleFirstRun(
+                new ScheduledTask<>(work, /* periodNanos= */ 0, /* hasFixedRate= */ false),
                 unit.toNanos(delay));
     }
 
     @Override
     public ScheduledFuture<?> scheduleAtFixedRate(
-            Runnable work, long first, long period, TimeUnit unit) {
-        return repeat(work, unit.toNanos(first), unit.toNanos(period), /* hasFixedRate= */ true);
+            Runnable work, long initialDelay, long period, TimeUnit unit) {
+        return repeat(
+                work, unit.toNanos(initialDelay), unit.toNanos(period), /* hasFixedRate= */ true);
     }
 
     @Override
     public ScheduledFuture<?> scheduleWithFixedDelay(
-            Runnable work, long first, long delay, TimeUnit unit) {
-        return repeat(work, unit.toNanos(first), unit.toNanos(delay), /* hasFixedRate= */ false);
+            Runnable work, long initialDelay, long delay, TimeUnit unit) {
+        return repeat(
+                work, unit.toNanos(initialDelay), unit.toNanos(delay), /* hasFixedRate= */ false);
     }
 
     @Override

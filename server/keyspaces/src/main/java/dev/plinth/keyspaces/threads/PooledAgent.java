@@ -44,41 +44,42 @@ final class PooledAgent implements AgentRunner.Driver {
     private final Agent agent;
     private final AgentRunner runner;
     private final Executor pool;
-    private final Executor background;
+    private final Executor backgroundPool;
     private final ScheduledExecutorService alarms;
-    private final TimerBudget lateTurns;
+    private final TimerBudget delayableAlarmBudget;
     private final Clock clock;
     private final Runnable task = this::run;
     private final AtomicReference<State> state = new AtomicReference<>(State.NEW);
 
     /** Held during a task, so that {@link #close} can wait for it. */
-    private final ReentrantLock turn = new ReentrantLock();
+    private final ReentrantLock turnLock = new ReentrantLock();
 
     private volatile boolean isClosed;
 
     // Guarded by this.
     private @Nullable Future<?> alarm;
-    private long alarmNanos;
+    private long alarmDueNanos;
 
     /**
-     * @param background the pool that runs the agent instead of {@code pool} while it has
-     *     {@linkplain Agent#hasLongWork long work}
-     * @param lateTurns delays the alarms of an agent that {@linkplain Agent#mayBeLate may be late}
+     * @param backgroundPool runs the agent instead of {@code pool} while the agent has {@linkplain
+     *     Agent#hasLongWork long work}
+     * @param delayableAlarmBudget delays the alarms of an agent that {@linkplain Agent#mayBeLate
+     *     may be late}
      */
     PooledAgent(
             Agent agent,
             AgentRunner runner,
             Executor pool,
-            Executor background,
+            Executor backgroundPool,
             ScheduledExecutorService alarms,
-            TimerBudget lateTurns,
+            TimerBudget delayableAlarmBudget,
             Clock clock) {
         this.agent = agent;
         this.runner = runner;
         this.pool = pool;
-        this.background = background;
+        this.backgroundPool = backgroundPool;
         this.alarms = alarms;
-        this.lateTurns = lateTurns;
+        this.delayableAlarmBudget = delayableAlarmBudget;
         this.clock = clock;
     }
 
@@ -101,6 +102,8 @@ final class PooledAgent implements AgentRunner.Driver {
                     return;
                 }
             } else if (seen != State.RUNNING || state.compareAndSet(seen, State.WOKEN)) {
+                // The agent is now WOKEN, or in another state in which it will look for work
+                // anyway.
                 return;
             }
         }
@@ -108,14 +111,14 @@ final class PooledAgent implements AgentRunner.Driver {
 
     private void submit() {
         try {
-            (agent.hasLongWork() ? background : pool).execute(task);
+            (agent.hasLongWork() ? backgroundPool : pool).execute(task);
         } catch (RejectedExecutionException _) {
             // The keyspace has stopped. The state stays QUEUED, so nobody tries again.
         }
     }
 
     private void run() {
-        turn.lock();
+        turnLock.lock();
         try {
             if (isClosed || runner.hasFailed()) {
                 return;
@@ -123,13 +126,14 @@ final class PooledAgent implements AgentRunner.Driver {
             state.set(State.RUNNING);
             VarHandle.fullFence();
             if (!workUntilIdle() || !state.compareAndSet(State.RUNNING, State.ASLEEP)) {
+                // Work is left, or a producer has set WOKEN meanwhile.
                 state.set(State.QUEUED);
                 submit();
             }
         } catch (Throwable cause) {
             runner.agentFailed(agent.name(), cause);
         } finally {
-            turn.unlock();
+            turnLock.unlock();
         }
     }
 
@@ -160,18 +164,19 @@ final class PooledAgent implements AgentRunner.Driver {
     private synchronized void setAlarm(long pauseNanos) {
         long now = clock.monotonicNanos();
         long dueNanos = now + pauseNanos;
-        if (alarm == null || dueNanos - alarmNanos < -SLICE_NANOS / 4) {
+        if (alarm == null || dueNanos - alarmDueNanos < -SLICE_NANOS / 4) {
             cancelAlarm();
-            alarmNanos = dueNanos;
+            alarmDueNanos = dueNanos;
             boolean mayDelay = agent.mayBeLate() && pauseNanos < LATE_NANOS_MAX;
-            long waitNanos = mayDelay ? Math.max(pauseNanos, lateTurns.book(now)) : pauseNanos;
-            alarm = alarms.schedule(() -> ring(dueNanos), waitNanos, TimeUnit.NANOSECONDS);
+            long waitNanos =
+                    mayDelay ? Math.max(pauseNanos, delayableAlarmBudget.reserve(now)) : pauseNanos;
+            alarm = alarms.schedule(() -> onAlarm(dueNanos), waitNanos, TimeUnit.NANOSECONDS);
         }
     }
 
-    private void ring(long dueNanos) {
+    private void onAlarm(long dueNanos) {
         synchronized (this) {
-            if (alarmNanos == dueNanos) {
+            if (alarmDueNanos == dueNanos) {
                 alarm = null;
             }
         }
@@ -188,11 +193,11 @@ final class PooledAgent implements AgentRunner.Driver {
     @Override
     public void close() {
         isClosed = true;
-        turn.lock();
+        turnLock.lock();
         try {
             cancelAlarm();
         } finally {
-            turn.unlock();
+            turnLock.unlock();
         }
     }
 }

@@ -13,10 +13,10 @@ public interface ReplicaThreads {
     /**
      * Returns the executors and the agent runner for one more replica.
      *
-     * @param parts the replica's parts. Closing them cancels its tasks and timers, and waits for
-     *     those that run
-     * @param onFailure is told when one of its agents throws. After that, none of its agents runs
-     *     again
+     * @param parts the components that are closed when the replica stops. Closing them cancels the
+     *     replica's tasks and timers, and waits for the running ones
+     * @param onFailure is told when one of the replica's agents throws. After that, none of them
+     *     runs again
      */
     MemberThreads open(RunningParts parts, AgentThread.FailureHandler onFailure, Log log);
 }

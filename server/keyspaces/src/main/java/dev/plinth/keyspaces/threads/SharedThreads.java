@@ -28,9 +28,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 
 /**
- * The thread pools that all replicas of a member share. Each kind of work has its own pool. So raft
- * never waits behind work for the disk, and a task never occupies the thread that the work it waits
- * for would need. The main store has other threads.
+ * The thread pools that all keyspace replicas of a member share. Each kind of work has its own
+ * pool. So raft never waits behind work for the disk, and a waiting task never holds a thread that
+ * the awaited task needs. The main store has other threads.
  */
 public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private static final long NANOS_PER_MILLI = 1_000_000;
@@ -56,25 +56,26 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
      * loops also carry the links and the main store's peers, which must not wait behind the turns
      * of hundreds of replicas. Further turns go to the pools.
      */
-    private static final int SOCKET_TASKS_MAX = 16;
+    private static final int EVENT_LOOP_TASKS_MAX = 16;
 
     /**
      * How many timed flushes may begin in a second, for each core. A flush of one change costs more
      * than the call that made it, so with hundreds of keyspaces, each flushes less often and writes
      * more each time.
      */
-    private static final int LATE_TURNS_PER_CORE = 25;
+    private static final int TIMED_FLUSHES_PER_CORE = 25;
 
     private static final long STOP_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
-    private final Iterable<EventExecutor> sockets;
+    private final Iterable<EventExecutor> eventLoops;
     private final Clock clock;
     private final int cores;
     private final int halfOfCores;
-    private final ScheduledThreadPoolExecutor alarms;
-    private final TimerBudget lateTurns;
+    private final ScheduledThreadPoolExecutor timerThread;
+    private final TimerBudget delayableTimerBudget;
     private final List<FairPool> allPools = new ArrayList<>();
-    private final Map<AgentRunner.Work, FairPool> agents = new EnumMap<>(AgentRunner.Work.class);
+    private final Map<AgentRunner.Work, FairPool> agentPools =
+            new EnumMap<>(AgentRunner.Work.class);
     private final FairPool reads;
     private final FairPool deliveries;
     private final FairPool timers;
@@ -83,68 +84,76 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private final FairPool transfers;
 
     /**
-     * Creates the pools. Only the thread for alarms, which runs all timers, starts now.
+     * Creates the pools. Only the timer thread starts now.
      *
-     * @param sockets the event loops, which run raft's turns when they bring it work
+     * @param eventLoops the event loops. One that brings work for raft may run raft's turn itself
      */
-    public SharedThreads(Iterable<EventExecutor> sockets, int processors, Clock clock) {
-        this.sockets = sockets;
+    public SharedThreads(Iterable<EventExecutor> eventLoops, int processors, Clock clock) {
+        this.eventLoops = eventLoops;
         this.clock = clock;
         cores = Math.max(2, processors);
         halfOfCores = cores / 2;
-        alarms =
+        timerThread =
                 new ScheduledThreadPoolExecutor(
-                        1, threadFactory("alarm", ThreadScheduling::urgently));
-        alarms.setRemoveOnCancelPolicy(true);
-        alarms.prestartCoreThread();
-        lateTurns =
+                        1, threadFactory("alarm", ThreadScheduling::withShortSlice));
+        timerThread.setRemoveOnCancelPolicy(true);
+        timerThread.prestartCoreThread();
+        delayableTimerBudget =
                 new TimerBudget(
-                        LATE_TURNS_PER_CORE * cores,
+                        TIMED_FLUSHES_PER_CORE * cores,
                         TimeUnit.SECONDS.toNanos(1),
                         PooledAgent.LATE_NANOS_MAX,
                         clock.monotonicNanos());
         int syncs = Math.max(cores, SYNCS_AT_ONCE);
         // Raft never blocks, and the log waits only for the disk. If their turns take long, more
         // threads would harm.
-        agents.put(
+        agentPools.put(
                 AgentRunner.Work.RAFT,
-                shortSlicePool("raft", capped(cores, 2 * cores, /* stuckMillis= */ 20)));
-        agents.put(
+                shortSlicePool("raft", cappedLimits(cores, 2 * cores, /* stuckMillis= */ 20)));
+        agentPools.put(
                 AgentRunner.Work.LOG,
-                shortSlicePool("wal", capped(syncs, syncs + SPARE_THREADS, /* stuckMillis= */ 50)));
-        agents.put(
+                shortSlicePool(
+                        "wal", cappedLimits(syncs, syncs + SPARE_THREADS, /* stuckMillis= */ 50)));
+        agentPools.put(
                 AgentRunner.Work.APPLY,
-                shortSlicePool("apply", growing(cores, SPARE_THREADS, /* stuckMillis= */ 4)));
-        agents.put(
+                shortSlicePool("apply", growingLimits(cores, SPARE_THREADS, /* stuckMillis= */ 4)));
+        agentPools.put(
                 AgentRunner.Work.COMMIT,
-                backgroundPool("commit", growing(cores, SPARE_THREADS, /* stuckMillis= */ 25)));
-        agents.put(
+                backgroundPool(
+                        "commit", growingLimits(cores, SPARE_THREADS, /* stuckMillis= */ 25)));
+        agentPools.put(
                 AgentRunner.Work.UPKEEP,
-                longSlicePool("upkeep", growing(cores, SPARE_THREADS, /* stuckMillis= */ 25)));
-        reads = shortSlicePool("read", growing(cores, SPARE_THREADS, /* stuckMillis= */ 4));
-        deliveries = shortSlicePool("watch", growing(cores, SPARE_THREADS, /* stuckMillis= */ 4));
+                longSlicePool(
+                        "upkeep", growingLimits(cores, SPARE_THREADS, /* stuckMillis= */ 25)));
+        reads = shortSlicePool("read", growingLimits(cores, SPARE_THREADS, /* stuckMillis= */ 4));
+        deliveries =
+                shortSlicePool("watch", growingLimits(cores, SPARE_THREADS, /* stuckMillis= */ 4));
         timers =
                 shortSlicePool(
-                        "timer", growing(/* width= */ 1, SPARE_THREADS, /* stuckMillis= */ 4));
-        // These tasks only compute, and one can take minutes. So their threads pause when there are
-        // many.
+                        "timer",
+                        growingLimits(/* width= */ 1, SPARE_THREADS, /* stuckMillis= */ 4));
+        // These tasks only compute, and one can take minutes. So when many of them run, each
+        // ComputingThread pauses from time to time, which leaves CPU time to other work.
         computations =
                 pool(
-                        growing(halfOfCores, cores + halfOfCores + 4, /* stuckMillis= */ 100),
+                        growingLimits(halfOfCores, cores + halfOfCores + 4, /* stuckMillis= */ 100),
                         this::computingThread);
         // Checking a password takes about a second at most, and then the next keyspace has its
         // turn.
-        passwords = longSlicePool("login", capped(halfOfCores, cores + 1, /* stuckMillis= */ 200));
+        passwords =
+                longSlicePool(
+                        "login", cappedLimits(halfOfCores, cores + 1, /* stuckMillis= */ 200));
         transfers =
                 backgroundPool(
-                        "transfer", growing(SYNCS_AT_ONCE, SPARE_TRANSFERS, /* stuckMillis= */ 5));
+                        "transfer",
+                        growingLimits(SYNCS_AT_ONCE, SPARE_TRANSFERS, /* stuckMillis= */ 5));
     }
 
     /**
      * Returns limits with a fixed maximum of threads. {@code width} tasks run at a time, not
      * counting those that have run for {@code stuckMillis}.
      */
-    private static FairPool.Limits capped(int width, int threadsMax, long stuckMillis) {
+    private static FairPool.Limits cappedLimits(int width, int threadsMax, long stuckMillis) {
         return new FairPool.Limits(
                 width, threadsMax, stuckMillis * NANOS_PER_MILLI, /* servesEveryShare= */ false);
     }
@@ -153,7 +162,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
      * Returns limits under which every keyspace gets a thread, for tasks that a tenant can make as
      * long as it likes.
      */
-    private static FairPool.Limits growing(int width, int spare, long stuckMillis) {
+    private static FairPool.Limits growingLimits(int width, int spare, long stuckMillis) {
         return new FairPool.Limits(
                 width, width + spare, stuckMillis * NANOS_PER_MILLI, /* servesEveryShare= */ true);
     }
@@ -163,11 +172,11 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
      * that they interrupt other work.
      */
     private FairPool shortSlicePool(String name, FairPool.Limits limits) {
-        return pool(limits, threadFactory(name, ThreadScheduling::urgently));
+        return pool(limits, threadFactory(name, ThreadScheduling::withShortSlice));
     }
 
     private FairPool longSlicePool(String name, FairPool.Limits limits) {
-        return pool(limits, threadFactory(name, ThreadScheduling::patiently));
+        return pool(limits, threadFactory(name, ThreadScheduling::withLongSlice));
     }
 
     /**
@@ -181,13 +190,13 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private Thread computingThread(Runnable work) {
         return new ComputingThread(
                 ThreadScheduling.inBackground(work),
-                () -> (double) computations.running() / Math.max(2, halfOfCores),
+                () -> (double) computations.runningCount() / Math.max(2, halfOfCores),
                 clock,
                 LockSupport::parkNanos);
     }
 
     private FairPool pool(FairPool.Limits limits, ThreadFactory threads) {
-        FairPool pool = new FairPool(limits, threads, alarms, clock);
+        FairPool pool = new FairPool(limits, threads, timerThread, clock);
         allPools.add(pool);
         return pool;
     }
@@ -215,7 +224,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
                 replica.share(transfers, SYNCS_AT_ONCE, UNLIMITED),
                 () -> calls,
                 replica,
-                sockets);
+                eventLoops);
     }
 
     /** One replica's shares of the pools. */
@@ -223,7 +232,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         private final AgentThread.FailureHandler onFailure;
         private final Log log;
         private final List<FairPool.Share> shares = new ArrayList<>();
-        private final Map<Work, FairPool.Share> turns = new EnumMap<>(Work.class);
+        private final Map<Work, FairPool.Share> agentShares = new EnumMap<>(Work.class);
         private final ExecutorService background = Executors.newVirtualThreadPerTaskExecutor();
         private final KeyspaceTimer timer;
         private volatile boolean hasFailed;
@@ -231,8 +240,11 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         ReplicaShares(AgentThread.FailureHandler onFailure, Log log) {
             this.onFailure = onFailure;
             this.log = log;
-            agents.forEach((work, pool) -> turns.put(work, share(pool, UNLIMITED, UNLIMITED)));
-            timer = new KeyspaceTimer(share(timers, /* runningMax= */ 1, UNLIMITED), alarms, clock);
+            agentPools.forEach(
+                    (work, pool) -> agentShares.put(work, share(pool, UNLIMITED, UNLIMITED)));
+            timer =
+                    new KeyspaceTimer(
+                            share(timers, /* runningMax= */ 1, UNLIMITED), timerThread, clock);
         }
 
         FairPool.Share share(FairPool pool, int runningMax, int waitingMax) {
@@ -243,20 +255,20 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         }
 
         @Override
-        public Driver drive(Agent agent, Work work) {
+        public Driver newDriver(Agent agent, Work work) {
             return new PooledAgent(
                     agent,
                     this,
-                    Objects.requireNonNull(turns.get(work)),
-                    Objects.requireNonNull(turns.get(Work.COMMIT)),
-                    alarms,
-                    lateTurns,
+                    Objects.requireNonNull(agentShares.get(work)),
+                    Objects.requireNonNull(agentShares.get(Work.COMMIT)),
+                    timerThread,
+                    delayableTimerBudget,
                     clock);
         }
 
         @Override
         public int socketTasksMax() {
-            return SOCKET_TASKS_MAX;
+            return EVENT_LOOP_TASKS_MAX;
         }
 
         @Override
@@ -293,6 +305,6 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     @Override
     public void close() {
         allPools.forEach(FairPool::close);
-        alarms.shutdownNow();
+        timerThread.shutdownNow();
     }
 }

@@ -31,7 +31,7 @@ class AccessFindingsTest {
     @Test
     void mainStoreThatAnEarlierReleaseHasOpenedStaysOpen_andIsNamedUntilTheOperatorDecides() {
         Catalog opened = new Catalog(List.of(), clients(0, "admin"), Set.of(), clients(0, "shop"));
-        assertThat(opened.access().guardsMain()).isFalse();
+        assertThat(opened.access().mainAdmitsOnlyListed()).isFalse();
         assertThat(texts(opened)).singleElement().asString().endsWith("although it lists admin");
         assertThat(texts(opened.with(AccessPolicy.NONE.after(Decision.ADMIT_LISTED)))).isEmpty();
         assertThat(texts(opened.with(AccessPolicy.NONE.after(Decision.ADMIT_ALL)))).isEmpty();

@@ -148,7 +148,7 @@ class AccessHistoryTest {
             if (kind == 0) {
                 Address names = new Address(0, List.of(), some(CLIENTS));
                 if (now.keyspaces().stream().noneMatch(each -> shadows(names, each.address()))) {
-                    apply(new CatalogChange.Update(Catalog.MAIN, now.main(), names, 0));
+                    apply(new CatalogChange.Update(Catalog.MAIN, now.mainAddress(), names, 0));
                 }
                 return false;
             }
@@ -159,7 +159,7 @@ class AccessHistoryTest {
                 }
                 return !decision.restricts();
             }
-            if (kind == 2 && any != null && !shadows(now.main(), any.address())) {
+            if (kind == 2 && any != null && !shadows(now.mainAddress(), any.address())) {
                 apply(new CatalogChange.Undelete(any.clusterId()));
                 return any.address().clientNames().isEmpty();
             }
@@ -200,7 +200,7 @@ class AccessHistoryTest {
         /** {@link AddressRules} refuses this. */
         private static boolean shadows(Address main, Address keyspace) {
             return main.clientNames().stream()
-                    .anyMatch(name -> AddressRules.selects(name, keyspace));
+                    .anyMatch(name -> AddressRules.isReachedByClientNameAlone(name, keyspace));
         }
 
         private Address address() {
@@ -211,7 +211,8 @@ class AccessHistoryTest {
                                 random.nextBoolean() ? 0 : random.nextInt(PORTS),
                                 host.isEmpty() ? List.of() : List.of(host),
                                 some(CLIENTS));
-                if (!address.equals(Address.NONE) && !shadows(store.catalog().main(), address)) {
+                if (!address.equals(Address.NONE)
+                        && !shadows(store.catalog().mainAddress(), address)) {
                     return address;
                 }
             }
@@ -234,7 +235,7 @@ class AccessHistoryTest {
                 }
                 case 5 -> {
                     if (random.nextInt(8) == 0) {
-                        store.disown();
+                        store.markAllAsOrphans();
                     }
                 }
                 default -> {
@@ -257,7 +258,7 @@ class AccessHistoryTest {
             } else if (bug == Bug.RELEASES_EVERY_RECORD
                     || !store.catalog().access().needsRecordOf(keyspace)) {
                 Catalog before = store.catalog();
-                apply(new CatalogChange.Release(id, members.firstKey()));
+                apply(new CatalogChange.FilesDeleted(id, members.firstKey()));
                 releases++;
                 for (String client : CLIENTS) {
                     ClientInfo clientInfo = new ClientInfo(0, "", client, false);
@@ -297,7 +298,7 @@ class AccessHistoryTest {
                         isStranger
                                 && said.stream()
                                         .anyMatch(line ->
-                                                line.startsWith(AccessGains.STRANGERS)
+                                                line.startsWith(AccessGains.STRANGERS_TEXT)
                                                         && isOf(line, access));
                 check(isNamed || isCovered, access + " is missing in " + said);
                 check(
@@ -362,7 +363,7 @@ class AccessHistoryTest {
         private static @Nullable String store(RoutingDecision choice) {
             return switch (choice) {
                 case RoutingDecision.Main _ -> Catalog.MAIN;
-                case RoutingDecision.To(Keyspace keyspace) ->
+                case RoutingDecision.ToKeyspace(Keyspace keyspace) ->
                         keyspace.state() == State.DELETED ? null : keyspace.name();
                 case RoutingDecision.Refused _ -> null;
             };

@@ -22,7 +22,7 @@ class CertificatesTest {
                                         "--peer-cert-allowed-cn=" + allowed,
                                         "--trusted-ca-file=" + clients.certificate(),
                                         "--peer-trusted-ca-file=" + peers.certificate())))
-                .ofPeerPort(List.of());
+                .peerPortFindings(List.of());
     }
 
     @Test

@@ -15,10 +15,11 @@ class ChunkJsonTest {
 
     @Test
     void aPastedPieceIsOrdinaryJsonAndCanBeCutOutAgain() {
-        StringValue message = ChunkJson.paste(step(""), ChunkJson.base64Of(new byte[] {-1, -2}));
+        StringValue message =
+                ChunkJson.encodeWithData(step(""), ChunkJson.base64Of(new byte[] {-1, -2}));
         assertThat(InsightCalls.decode(message, Transfer.class)).isEqualTo(step("//4="));
 
-        ChunkJson cut = ChunkJson.cut(message);
+        ChunkJson cut = ChunkJson.split(message);
         assertThat(cut.base64()).isEqualTo("//4=");
         assertThat(InsightCalls.decode(cut.document(), Transfer.class)).isEqualTo(step(""));
     }
@@ -28,6 +29,6 @@ class ChunkJsonTest {
             strings = {"", "{}", "{\"data\": \"AA\"}", "{\"data\":\"\\/\\/4=\"}", "{\"data\":\"AA"})
     void otherSpellingsAreLeftToGson(String document) {
         StringValue message = StringValue.of(document);
-        assertThat(ChunkJson.cut(message)).isEqualTo(new ChunkJson(message, ""));
+        assertThat(ChunkJson.split(message)).isEqualTo(new ChunkJson(message, ""));
     }
 }

@@ -70,7 +70,7 @@ class LockoutRulesTest {
 
     @Test
     void theFirstNamesBringThoseOfTheCallerAlong() throws RefusedException {
-        MainAccess access = rules(Catalog.EMPTY, "admin").ofKeyspace(SHOP);
+        MainAccess access = rules(Catalog.EMPTY, "admin").assessKeyspaceChange(SHOP);
         assertThat(access.added())
                 .isEqualTo(new Address(0, List.of("db.example"), List.of("admin")));
         assertThat(access.shutOut()).isEmpty();
@@ -79,7 +79,10 @@ class LockoutRulesTest {
 
     @Test
     void theRemedyQuotesTheNamesOfOtherClients() throws RefusedException {
-        assertThat(rules(Catalog.EMPTY, "admin", "kube", "a b; c's").ofKeyspace(SHOP).complaint())
+        assertThat(
+                        rules(Catalog.EMPTY, "admin", "kube", "a b; c's")
+                                .assessKeyspaceChange(SHOP)
+                                .refusalText())
                 .contains(
                         "--add-client-name admin --add-client-name 'a b; c'\\''s' --add-client-name kube\n");
     }
@@ -88,7 +91,7 @@ class LockoutRulesTest {
     private static Catalog following(String message, Catalog catalog) {
         Address names = new Address(0, named("server", message), named("client", message));
         assertThat(names).as(message).isNotEqualTo(Address.NONE);
-        return catalog.withMain(MainAccess.union(catalog.main(), names));
+        return catalog.withMainAddress(MainAccess.union(catalog.mainAddress(), names));
     }
 
     private static List<String> named(String kind, String message) {
@@ -105,37 +108,39 @@ class LockoutRulesTest {
 
     @Test
     void listingTheNamesOfTheComplaintKeepsAllClientsIn() throws RefusedException {
-        String complaint = rules(Catalog.EMPTY, "admin", "kube").ofKeyspace(SHOP).complaint();
+        String complaint =
+                rules(Catalog.EMPTY, "admin", "kube").assessKeyspaceChange(SHOP).refusalText();
         Catalog listed = following(complaint, Catalog.EMPTY);
-        assertThat(rules(Catalog.EMPTY, "admin", "kube").ofMain(listed).shutOut()).isEmpty();
-        assertThat(rules(listed, "admin", "kube").ofKeyspace(SHOP).shutOut()).isEmpty();
+        assertThat(rules(Catalog.EMPTY, "admin", "kube").assessMainStoreChange(listed).shutOut())
+                .isEmpty();
+        assertThat(rules(listed, "admin", "kube").assessKeyspaceChange(SHOP).shutOut()).isEmpty();
     }
 
     @Test
     void aTenantThatCallsCanBeGivenBothStores_orUseAnotherCertificate() throws RefusedException {
         Catalog both =
                 following(
-                        refusal(() -> rules(Catalog.EMPTY, "shop").ofKeyspace(SHOP)),
+                        refusal(() -> rules(Catalog.EMPTY, "shop").assessKeyspaceChange(SHOP)),
                         Catalog.EMPTY);
-        assertThat(rules(both, "shop").ofKeyspace(SHOP).shutOut()).isEmpty();
+        assertThat(rules(both, "shop").assessKeyspaceChange(SHOP).shutOut()).isEmpty();
 
         Address onlyName = new Address(0, List.of(), List.of("shop"));
         Keyspace byName =
                 new Keyspace("shop", 7, Keyspace.State.ACTIVE, onlyName, 0, 1, Map.of(), 0);
-        assertThat(refusal(() -> rules(Catalog.EMPTY, "shop").ofKeyspace(byName)))
+        assertThat(refusal(() -> rules(Catalog.EMPTY, "shop").assessKeyspaceChange(byName)))
                 .endsWith("connect with another one");
-        assertThat(rules(Catalog.EMPTY, "admin").ofKeyspace(byName).shutOut()).isEmpty();
+        assertThat(rules(Catalog.EMPTY, "admin").assessKeyspaceChange(byName).shutOut()).isEmpty();
     }
 
     @Test
     void aCallerWithoutACertificateSucceedsThroughAUnixSocket() throws RefusedException {
         LockoutRules plain = rules(Catalog.EMPTY, "");
-        assertThat(refusal(() -> plain.ofKeyspace(SHOP))).contains("unix://");
+        assertThat(refusal(() -> plain.assessKeyspaceChange(SHOP))).contains("unix://");
         Origin socket = Origin.of(new DomainSocketAddress("own.sock"), "");
         LockoutRules local =
                 new LockoutRules(
                         Catalog.EMPTY, plain.memberHosts(), plain.listeners(), socket, List.of(""));
-        assertThat(local.ofKeyspace(SHOP).narrows()).isTrue();
+        assertThat(local.assessKeyspaceChange(SHOP).narrows()).isTrue();
         assertThat(
                         new RoutingRules(Catalog.EMPTY.with(SHOP), List.of())
                                 .choose(new ClientInfo(0, "", "", true)))
@@ -147,17 +152,19 @@ class LockoutRulesTest {
         Catalog closed =
                 Catalog.EMPTY.with(AccessPolicy.NONE.after(AccessPolicy.Decision.ADMIT_LISTED));
         Catalog listed =
-                following(refusal(() -> rules(Catalog.EMPTY, "admin").ofMain(closed)), closed);
-        MainAccess access = rules(Catalog.EMPTY, "admin", "kube").ofMain(listed);
+                following(
+                        refusal(() -> rules(Catalog.EMPTY, "admin").assessMainStoreChange(closed)),
+                        closed);
+        MainAccess access = rules(Catalog.EMPTY, "admin", "kube").assessMainStoreChange(listed);
         assertThat(access.narrows()).isTrue();
         assertThat(access.shutOut()).containsExactly(new ClientListeners.Names("", "kube"));
     }
 
     @Test
     void theCallerIsNeverLockedOut() {
-        assertThatThrownBy(() -> rules(Catalog.EMPTY, "shop").ofKeyspace(SHOP))
+        assertThatThrownBy(() -> rules(Catalog.EMPTY, "shop").assessKeyspaceChange(SHOP))
                 .hasMessageContainingAll("lock you out", "belongs to a keyspace");
-        assertThatThrownBy(() -> rules(Catalog.EMPTY, "").ofKeyspace(SHOP))
+        assertThatThrownBy(() -> rules(Catalog.EMPTY, "").assessKeyspaceChange(SHOP))
                 .hasMessageContainingAll("lock you out", "--cert");
         Catalog strict =
                 new Catalog(
@@ -166,8 +173,8 @@ class LockoutRulesTest {
                         Set.of());
         assertThatThrownBy(() ->
                         rules(strict, "admin")
-                                .ofMain(
-                                        strict.withMain(
+                                .assessMainStoreChange(
+                                        strict.withMainAddress(
                                                 new Address(
                                                         0,
                                                         List.of("db.example"),

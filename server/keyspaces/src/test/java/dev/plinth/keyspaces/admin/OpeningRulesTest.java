@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 
 class OpeningRulesTest {
     private static Catalog after(Catalog now, Decision... decisions) throws RefusedException {
-        return new OpeningRules(now, List.of(decisions), List.of()).ofMain(Address.NONE);
+        return new OpeningRules(now, List.of(decisions), List.of())
+                .catalogAfterMainUpdate(Address.NONE);
     }
 
     @Test

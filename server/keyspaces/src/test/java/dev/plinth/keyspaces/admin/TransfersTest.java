@@ -76,7 +76,7 @@ class TransfersTest {
         try (Upload upload = transfers.take(id)) {
             assertThat(upload.path()).hasBinaryContent(file);
         }
-        assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
+        assertThat(KeyspaceAdmin.uploadsFolder(dataDir)).isEmptyDirectory();
     }
 
     @Test
@@ -86,20 +86,20 @@ class TransfersTest {
         String cut = transfers.beginUpload(file.length).id();
         write(cut, 0, 1024);
         assertThatThrownBy(() -> transfers.take(cut)).hasMessageContaining("not complete");
-        assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
+        assertThat(KeyspaceAdmin.uploadsFolder(dataDir)).isEmptyDirectory();
     }
 
     @Test
     void onlyAnIdleUploadExpires() throws Exception {
         String id = transfers.beginUpload(file.length).id();
-        nanos += Transfers.IDLE_NANOS - 1;
+        nanos += Transfers.IDLE_TIMEOUT_NANOS - 1;
         write(id, 0, 10);
-        nanos += Transfers.IDLE_NANOS - 1;
+        nanos += Transfers.IDLE_TIMEOUT_NANOS - 1;
         later.remove().run();
-        assertThat(KeyspaceAdmin.uploads(dataDir)).isNotEmptyDirectory();
+        assertThat(KeyspaceAdmin.uploadsFolder(dataDir)).isNotEmptyDirectory();
         nanos++;
         later.remove().run();
-        assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
+        assertThat(KeyspaceAdmin.uploadsFolder(dataDir)).isEmptyDirectory();
         assertThat(later).isEmpty();
         assertThatThrownBy(() -> write(id, 10, 20)).hasMessageContaining("idle");
     }
@@ -115,7 +115,7 @@ class TransfersTest {
                                     .succeedsWithin(Duration.ofSeconds(30));
             var _ = transfers.write(id, 0, Base64.getEncoder().encodeToString(piece));
         }
-        assertThat(KeyspaceAdmin.uploads(dataDir).toFile().list()).hasSizeGreaterThan(1);
+        assertThat(KeyspaceAdmin.uploadsFolder(dataDir).toFile().list()).hasSizeGreaterThan(1);
     }
 
     @Test

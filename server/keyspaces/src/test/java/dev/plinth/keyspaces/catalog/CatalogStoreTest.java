@@ -187,17 +187,18 @@ class CatalogStoreTest {
         refused("keeps its files", new CatalogChange.Expire(10, 100));
         apply(new CatalogChange.Delete(10, 200, false));
         refused("keeps its files", new CatalogChange.Expire(10, 100));
-        refused("keeps its files", new CatalogChange.Release(10, 1));
+        refused("keeps its files", new CatalogChange.FilesDeleted(10, 1));
         apply(new CatalogChange.Expire(10, 200), new CatalogChange.Delete(10, 900, false));
         refused("has passed", new CatalogChange.Undelete(10));
-        apply(new CatalogChange.Release(10, 1), new CatalogChange.Release(10, 2));
+        apply(new CatalogChange.FilesDeleted(10, 1), new CatalogChange.FilesDeleted(10, 2));
         members.remove(4L);
         assertTrue(get(10).isExpired());
-        apply(new CatalogChange.Release(10, 3));
+        apply(new CatalogChange.FilesDeleted(10, 3));
         assertNull(store.get(10));
-        assertEquals(new Address(0, List.of("shop.db"), List.of("api")), store.catalog().retired());
+        assertEquals(
+                new Address(0, List.of("shop.db"), List.of("api")), store.catalog().retiredNames());
         active("again", 11, servers("shop.db"));
-        assertEquals(clients("api"), store.catalog().retired());
+        assertEquals(clients("api"), store.catalog().retiredNames());
     }
 
     @Test
@@ -329,11 +330,11 @@ class CatalogStoreTest {
         join(5);
         apply(
                 new CatalogChange.Assign(10, 5, 5),
-                new CatalogChange.Vote(10, 5, 5),
+                new CatalogChange.ConfirmVoter(10, 5, 5),
                 new CatalogChange.Assign(10, 5, 5));
         apply(DELETE);
         members.remove(2L);
-        refused("has no seat", new CatalogChange.Vote(10, 5, 5));
+        refused("has no seat", new CatalogChange.ConfirmVoter(10, 5, 5));
         apply(UNDELETE);
     }
 
@@ -343,9 +344,9 @@ class CatalogStoreTest {
         apply(
                 new CatalogChange.Assign(10, 2, ReplicaIds.next(2)),
                 new CatalogChange.Assign(10, 3, 3));
-        refused("has no seat", new CatalogChange.Vote(10, 2, 2));
-        apply(new CatalogChange.Vote(10, 1, 1));
-        assertEquals(Set.of(2L, 3L), get(10).origin().unconfirmed());
+        refused("has no seat", new CatalogChange.ConfirmVoter(10, 2, 2));
+        apply(new CatalogChange.ConfirmVoter(10, 1, 1));
+        assertEquals(Set.of(2L, 3L), get(10).lifecycle().unconfirmed());
     }
 
     @Test
@@ -364,7 +365,7 @@ class CatalogStoreTest {
                 new CatalogChange.Update("shop", shared, Address.NONE, 0),
                 new CatalogChange.Update("main", clients("during"), clients("after"), 0),
                 new CatalogChange.Update("main", clients("after"), Address.NONE, 0));
-        assertEquals(clients("after", "during"), store.catalog().retired());
+        assertEquals(clients("after", "during"), store.catalog().retiredNames());
     }
 
     @Test
@@ -383,7 +384,7 @@ class CatalogStoreTest {
             apply(new CatalogChange.Update("shop", before, next, 0));
             before = next;
         }
-        List<String> retired = store.catalog().retired().clientNames();
+        List<String> retired = store.catalog().retiredNames().clientNames();
         assertEquals(CatalogContent.RETIRED_MAX + 1, retired.size());
         assertFalse(retired.contains("first"));
         assertTrue(retired.contains("c4199"));
@@ -398,7 +399,9 @@ class CatalogStoreTest {
         active("shop", 10, SHOP);
         apply(new CatalogChange.Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS));
         assertEquals("0100000101610101", hex(requireNonNull(rows.all().get("main"))));
-        assertEquals("[UNDECIDED, LISTED, ALL]", List.of(AccessPolicy.Main.values()).toString());
+        assertEquals(
+                "[UNDECIDED, LISTED, ALL]",
+                List.of(AccessPolicy.MainStoreAccess.values()).toString());
         assertEquals(
                 "[UNDECIDED, REFUSED, ALLOWED]",
                 List.of(AccessPolicy.OlderMembers.values()).toString());
@@ -414,10 +417,10 @@ class CatalogStoreTest {
         apply(new CatalogChange.Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS));
         refused("as \"shop\" does; first delete", admitAll);
         apply(DELETE, admitAll);
-        assertFalse(store.catalog().access().guardsMain());
+        assertFalse(store.catalog().access().mainAdmitsOnlyListed());
         assertFalse(store.policy().refusesOlderMembers());
         apply(UNDELETE, DELETE);
-        assertTrue(store.catalog().access().guardsMain());
+        assertTrue(store.catalog().access().mainAdmitsOnlyListed());
     }
 
     @Test
@@ -427,7 +430,7 @@ class CatalogStoreTest {
         CatalogStore restored = store(new MemoryRows(rows.all()), HOME + 1);
         restored.load();
         assertTrue(requireNonNull(restored.get(10)).isOrphan());
-        assertEquals(Set.of(), restored.catalog().leaving());
+        assertEquals(Set.of(), restored.catalog().leavingMembers());
     }
 
     @Test
@@ -463,18 +466,19 @@ class CatalogStoreTest {
         changes.put("05010201", new CatalogChange.Delete(1, 2, true));
         changes.put("06ffffffffffffffffff01", new CatalogChange.Undelete(-1));
         changes.put("070102", new CatalogChange.Expire(1, 2));
-        changes.put("080102", new CatalogChange.Release(1, 2));
+        changes.put("080102", new CatalogChange.FilesDeleted(1, 2));
         changes.put("090101", new CatalogChange.Leave(1, true));
-        changes.put("0c0102", new CatalogChange.Confirm(1, 2));
-        changes.put("0d010203", new CatalogChange.Vote(1, 2, 3));
-        changes.put("0a01", new CatalogChange.Compare(CatalogChange.Wish.COMPARISON));
+        changes.put("0c0102", new CatalogChange.ConfirmRoutes(1, 2));
+        changes.put("0d010203", new CatalogChange.ConfirmVoter(1, 2, 3));
+        changes.put("0a01", new CatalogChange.Compare(CatalogChange.WantedReply.COMPARISON));
         changes.put("0a0002", new CatalogChange.Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS));
-        changes.put("0a02", new CatalogChange.Compare(CatalogChange.Wish.COPY));
+        changes.put("0a02", new CatalogChange.Compare(CatalogChange.WantedReply.COPY));
         changes.put(
                 "0b01016b017600",
                 new CatalogChange.Copy(Map.of("k", ByteString.copyFromUtf8("v")), false));
         for (Map.Entry<String, CatalogChange> each : changes.entrySet()) {
-            CatalogEncoding.Stamped stamped = new CatalogEncoding.Stamped(9, each.getValue());
+            CatalogEncoding.LoggedChange stamped =
+                    new CatalogEncoding.LoggedChange(9, each.getValue());
             assertEquals("0109" + each.getKey(), hex(CatalogEncoding.encode(stamped)));
             assertEquals(stamped, CatalogEncoding.decode(CatalogEncoding.encode(stamped)));
         }
@@ -486,7 +490,8 @@ class CatalogStoreTest {
                 "010161020207010173010163030401040506010008010002",
                 hex(
                         CatalogEncoding.encode(
-                                keyspace.withOrigin(false, Set.of(1L)).withUnconfirmed(Set.of(2L)),
+                                keyspace.withLifecycle(false, Set.of(1L))
+                                        .withUnconfirmed(Set.of(2L)),
                                 8)));
         assertEquals(List.of(State.CREATING, State.ACTIVE, State.DELETED), List.of(State.values()));
     }

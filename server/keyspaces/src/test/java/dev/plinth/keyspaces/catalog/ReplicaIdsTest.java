@@ -14,8 +14,8 @@ class ReplicaIdsTest {
         long replica = member;
         for (int generation = 0; generation < 3; generation++) {
             assertEquals(generation, ReplicaIds.generation(replica, member));
-            assertTrue(ReplicaIds.isOn(replica, member));
-            assertFalse(ReplicaIds.isOn(replica, member + 1));
+            assertTrue(ReplicaIds.isOnMember(replica, member));
+            assertFalse(ReplicaIds.isOnMember(replica, member + 1));
             replica = ReplicaIds.next(replica);
         }
     }

@@ -79,7 +79,7 @@ class ControllerCrashTest {
         assertEquals(List.of(), cluster.truth().catalog().keyspaces(), run);
         for (FakeMember each : cluster.members) {
             assertEquals(cluster.truth().catalog(), each.store().catalog(), run);
-            assertEquals(Set.of(), each.files.stored(), run);
+            assertEquals(Set.of(), each.files.storedClusterIds(), run);
             assertEquals(Set.of(), each.files.aside.keySet(), run);
             assertEquals(Set.of(), each.files.pendingCreations, run);
         }

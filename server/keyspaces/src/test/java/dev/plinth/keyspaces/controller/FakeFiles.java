@@ -47,7 +47,7 @@ final class FakeFiles implements Replicas, PendingCreations {
     }
 
     @Override
-    public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
+    public void createFounderFiles(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
             throws StartException {
         if (snapshot != null && snapshot.endsWith("torn")) {
             throw new StartException("the snapshot is torn");
@@ -55,17 +55,17 @@ final class FakeFiles implements Replicas, PendingCreations {
         cluster.groups.put(
                 keyspace.clusterId(),
                 new FakeGroup(cluster, keyspace.clusterId(), replicaId, snapshot));
-        prepare(keyspace, replicaId);
+        createEmptyFiles(keyspace, replicaId);
     }
 
     @Override
-    public void prepare(Keyspace keyspace, long replicaId) {
+    public void createEmptyFiles(Keyspace keyspace, long replicaId) {
         cluster.check(!stored.containsKey(keyspace.clusterId()), "files are overwritten");
         change(() -> stored.put(keyspace.clusterId(), new Stored(replicaId)));
     }
 
     @Override
-    public OptionalLong storedId(Keyspace keyspace) {
+    public OptionalLong storedReplicaId(Keyspace keyspace) {
         Stored files = stored.get(keyspace.clusterId());
         return files == null ? OptionalLong.empty() : OptionalLong.of(files.replicaId);
     }
@@ -96,7 +96,7 @@ final class FakeFiles implements Replicas, PendingCreations {
     }
 
     @Override
-    public Set<Long> stored() {
+    public Set<Long> storedClusterIds() {
         return Set.copyOf(stored.keySet());
     }
 

@@ -20,8 +20,8 @@ final class FakeGroup {
         final FakeMember member;
         final Runnable onChange;
         Keyspace settings;
-        Replica.@Nullable End end;
-        Replica.@Nullable End wantedEnd;
+        Replica.@Nullable StopReason end;
+        Replica.@Nullable StopReason wantedEnd;
         @Nullable String endDelay;
         boolean isAwaited;
         boolean isStalled;
@@ -32,13 +32,13 @@ final class FakeGroup {
             this.onChange = onChange;
         }
 
-        void end(Replica.End.Kind kind) {
-            end = new Replica.End(kind, "by the test");
+        void end(Replica.StopReason.Kind kind) {
+            end = new Replica.StopReason(kind, "by the test");
             onChange.run();
         }
 
         void wantToEnd() {
-            wantedEnd = new Replica.End(Replica.End.Kind.DAMAGED, "by the test");
+            wantedEnd = new Replica.StopReason(Replica.StopReason.Kind.DAMAGED, "by the test");
             onChange.run();
         }
     }
@@ -70,7 +70,7 @@ final class FakeGroup {
 
     Replica open(FakeMember member, FakeFiles.Stored files, Keyspace keyspace, Runnable onChange) {
         long id = files.replicaId;
-        cluster.check(ReplicaIds.isOn(id, member.id), "files of another member run");
+        cluster.check(ReplicaIds.isOnMember(id, member.id), "files of another member run");
         cluster.check(
                 used.computeIfAbsent(id, _ -> files).equals(files), "an ID runs on other files");
         cluster.check(!runsOn(member), "two replicas run on one member");
@@ -89,13 +89,13 @@ final class FakeGroup {
                                     case "isElecting" -> false;
                                     case "isAnnounced" -> !isSlow && voters.contains(id);
                                     case "refusesAsLearner" -> false;
-                                    case "end" -> one.end;
-                                    case "wantedEnd" -> one.wantedEnd;
-                                    case "endAsWanted" -> {
-                                        one.end(Replica.End.Kind.DAMAGED);
+                                    case "stopReason" -> one.end;
+                                    case "pendingStopReason" -> one.wantedEnd;
+                                    case "stopIfStillNeeded" -> {
+                                        one.end(Replica.StopReason.Kind.DAMAGED);
                                         yield one;
                                     }
-                                    case "delayEnd" -> {
+                                    case "noteStopDelayed" -> {
                                         one.endDelay = (String) arguments[0];
                                         yield one;
                                     }
@@ -152,7 +152,7 @@ final class FakeGroup {
     @Nullable Runnable nextStep() {
         for (Map.Entry<Long, Running> each : running.entrySet()) {
             if (removed.contains(each.getKey()) && each.getValue().end == null) {
-                return () -> each.getValue().end(Replica.End.Kind.REMOVED);
+                return () -> each.getValue().end(Replica.StopReason.Kind.REMOVED);
             }
         }
         Running leader = running.get(leaderId());
@@ -165,7 +165,7 @@ final class FakeGroup {
             long id = assignment.getValue();
             boolean isLeaving = leader.member.store().isLeaving(member);
             for (long voter : voters) {
-                if (ReplicaIds.isOn(voter, member) && (voter < id || isLeaving)) {
+                if (ReplicaIds.isOnMember(voter, member) && (voter < id || isLeaving)) {
                     return () -> remove(voter);
                 }
             }

@@ -86,7 +86,7 @@ final class FakeMember {
         }
 
         @Override
-        public void save() {
+        public void checkpoint() {
             saveCheckpoint();
         }
     }
@@ -208,7 +208,7 @@ final class FakeMember {
     }
 
     String trouble(long clusterId) {
-        return String.valueOf(up().state.trouble(clusterId));
+        return String.valueOf(up().state.whyNotServing(clusterId));
     }
 
     void addSteps(List<Runnable> steps) {

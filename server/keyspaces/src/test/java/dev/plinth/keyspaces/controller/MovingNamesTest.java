@@ -93,8 +93,8 @@ class MovingNamesTest {
                     routers.computeIfAbsent(
                             life, _ -> new ConnectionRouter(life.state, List.of(), 1000, 1000));
             Client client = new Client(life);
-            router.arrived(client, clientInfo);
-            router.left(client);
+            router.route(client, clientInfo);
+            router.remove(client);
             return client.store;
         }
 
@@ -127,10 +127,10 @@ class MovingNamesTest {
         public void refuse(ClientInfo clientInfo, Refusal why) {}
 
         @Override
-        public void await() {}
+        public void waitForKeyspace() {}
 
         @Override
-        public void cut() {}
+        public void abort() {}
     }
 
     static LongStream seeds() {

@@ -16,7 +16,8 @@ import org.junit.jupiter.api.Test;
 class PolicyTest {
     private static final Address BY_NAME = new Address(0, List.of(), List.of("api"));
     private static final AccessPolicy CLOSED =
-            new AccessPolicy(AccessPolicy.Main.LISTED, AccessPolicy.OlderMembers.REFUSED);
+            new AccessPolicy(
+                    AccessPolicy.MainStoreAccess.LISTED, AccessPolicy.OlderMembers.REFUSED);
 
     private final FakeCluster cluster = new FakeCluster(1, 3);
     private final FakeMember one = cluster.members.getFirst();
@@ -36,7 +37,7 @@ class PolicyTest {
     private void deleteForGood(long id) {
         await(one.control().delete(id, 0));
         cluster.run(120);
-        assertThat(one.files.stored()).doesNotContain(id);
+        assertThat(one.files.storedClusterIds()).doesNotContain(id);
     }
 
     private Catalog catalog() {
@@ -75,7 +76,7 @@ class PolicyTest {
         three.ignoresPolicy = true;
         deleteForGood(create("shop", BY_NAME));
         assertThat(catalog().policy()).isEqualTo(AccessPolicy.NONE);
-        assertThat(catalog().access().guardsMain()).isTrue();
+        assertThat(catalog().access().mainAdmitsOnlyListed()).isTrue();
         assertThat(one.up().state.olderMembers())
                 .containsExactly("member 3 (m3) runs Plinth 0.4.0");
 
@@ -103,13 +104,14 @@ class PolicyTest {
     @Test
     void restrictionWaitsForTheUpgrade_andAnOperatorsPermissionStays() {
         three.ignoresPolicy = true;
-        assertThatThrownBy(() -> await(one.control().decide(AccessPolicy.Decision.ADMIT_LISTED)))
+        assertThatThrownBy(() ->
+                        await(one.control().changeAccessPolicy(AccessPolicy.Decision.ADMIT_LISTED)))
                 .hasMessageContaining("(m3) runs Plinth 0.4.0; upgrade");
         upgradeThree();
-        await(one.control().decide(AccessPolicy.Decision.ADMIT_LISTED));
+        await(one.control().changeAccessPolicy(AccessPolicy.Decision.ADMIT_LISTED));
         assertThat(catalog().policy()).isEqualTo(CLOSED);
 
-        await(one.control().decide(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS));
+        await(one.control().changeAccessPolicy(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS));
         three.restart();
         cluster.run(120);
         assertThat(catalog().policy().olderMembers()).isEqualTo(AccessPolicy.OlderMembers.ALLOWED);
@@ -120,14 +122,17 @@ class PolicyTest {
         three.ignoresPolicy = true;
         create("shop", BY_NAME);
         assertThatThrownBy(() ->
-                        await(one.control().decide(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS)))
+                        await(
+                                one.control()
+                                        .changeAccessPolicy(
+                                                AccessPolicy.Decision.ALLOW_OLDER_MEMBERS)))
                 .hasMessageContaining("(m3) runs Plinth 0.4.0; upgrade");
         assertThat(catalog().policy()).isEqualTo(AccessPolicy.NONE);
 
         upgradeThree();
         three.kill();
         for (int i = 0; i < 2; i++) {
-            await(one.control().decide(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS));
+            await(one.control().changeAccessPolicy(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS));
             assertThat(one.store().refusesOlderMembers()).isFalse();
         }
     }
@@ -137,7 +142,7 @@ class PolicyTest {
         create("shop", BY_NAME);
         assertThat(one.store().refusesOlderMembers()).isTrue();
         three.ignoresPolicy = true;
-        one.store().suspendRefusal();
+        one.store().suspendRefusalOfOlderMembers();
         cluster.announce();
         cluster.run(120);
         assertThat(one.store().refusesOlderMembers()).isFalse();

@@ -60,7 +60,7 @@ class ReplicaControllerTest {
         assertEquals(Set.of(voters), cluster.group(id).running.keySet());
     }
 
-    private void end(long id, long replicaId, Replica.End.Kind kind) {
+    private void end(long id, long replicaId, Replica.StopReason.Kind kind) {
         requireNonNull(cluster.group(id).running.get(replicaId)).end(kind);
     }
 
@@ -86,8 +86,8 @@ class ReplicaControllerTest {
         FakeGroup wanted = cluster.group(waiting.getLast());
         FakeGroup requested = cluster.group(waiting.get(waiting.size() - 2));
 
-        one.up().state.clientWaits(waiting.getLast());
-        one.up().state.peerWaits(waiting.get(waiting.size() - 2));
+        one.up().state.noteClientDemand(waiting.getLast());
+        one.up().state.notePeerDemand(waiting.get(waiting.size() - 2));
         cluster.run(0);
 
         assertEquals(2, waiting.stream().filter(id -> cluster.group(id).runsOn(one)).count());
@@ -124,7 +124,7 @@ class ReplicaControllerTest {
                 "member 2 (m2) is an etcd, or a Plinth without keyspaces, and member 3 (m3) does not respond",
                 creating("shop"));
         assertEquals(0, cluster.truth().serial());
-        assertEquals(Set.of(), one.files.stored());
+        assertEquals(Set.of(), one.files.storedClusterIds());
 
         two.isOld = false;
         two.restart();
@@ -192,7 +192,7 @@ class ReplicaControllerTest {
         assertTrue(
                 first.toCompletableFuture().isCompletedExceptionally()
                         ^ second.toCompletableFuture().isCompletedExceptionally());
-        cluster.members.forEach(each -> assertEquals(1, each.files.stored().size()));
+        cluster.members.forEach(each -> assertEquals(1, each.files.storedClusterIds().size()));
         cluster.members.forEach(each -> assertEquals(Set.of(), each.files.pendingCreations));
     }
 
@@ -204,7 +204,7 @@ class ReplicaControllerTest {
         refused("still being created, and it waits for member 3 (m3)", call);
         three.start();
         three.kill();
-        await(two.control().delete(one.files.stored().iterator().next(), 0));
+        await(two.control().delete(one.files.storedClusterIds().iterator().next(), 0));
         three.start();
         requireVoters(create("shop"), 1L, 2L, 3L);
     }
@@ -352,20 +352,20 @@ class ReplicaControllerTest {
         long id = create("shop");
         for (long millis = 100; millis <= 400; millis *= 2) {
             long before = cluster.wallMillis();
-            end(id, 2, Replica.End.Kind.FAILED);
+            end(id, 2, Replica.StopReason.Kind.FAILED);
             cluster.run(0);
             contains("has failed", two.trouble(id));
             assertTrue(cluster.runUntil(() -> two.up().state.replica(id) != null, 10));
             assertEquals(millis, cluster.wallMillis() - before);
         }
-        assertNull(two.up().state.trouble(id));
+        assertNull(two.up().state.whyNotServing(id));
     }
 
     @Test
     void damagedReplicaWaitsForTheOperator_andForAMajorityWithoutIt() {
         long id = create("shop");
         requireNonNull(two.files.stored.get(id)).isDamaged = true;
-        end(id, 2, Replica.End.Kind.DAMAGED);
+        end(id, 2, Replica.StopReason.Kind.DAMAGED);
         cluster.run(100);
         contains("keyspace repair shop", two.trouble(id));
         three.kill();
@@ -402,7 +402,7 @@ class ReplicaControllerTest {
         }
         cluster.run(600);
         contains("restore it from a snapshot, or delete it", one.trouble(id));
-        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.stored()));
+        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.storedClusterIds()));
         requireVoters(
                 await(one.control().restore("shop", Path.of("saved"), 0)).clusterId(), 1L, 2L, 3L);
     }
@@ -437,12 +437,12 @@ class ReplicaControllerTest {
         three.id = 4;
         three.start();
         cluster.run(60);
-        assertEquals(Set.of(4L), requireNonNull(cluster.truth().get(id)).origin().unconfirmed());
+        assertEquals(Set.of(4L), requireNonNull(cluster.truth().get(id)).lifecycle().unconfirmed());
         long serial = cluster.truth().serial();
         cluster.group(id).remove(3);
         cluster.run(600);
         Keyspace keyspace = requireNonNull(cluster.truth().get(id));
-        assertEquals(Set.of(), keyspace.origin().unconfirmed());
+        assertEquals(Set.of(), keyspace.lifecycle().unconfirmed());
         assertEquals(Set.of(1L, 2L, 4L), keyspace.assignments().keySet());
         // One entry of the new voter, and at most one of the leader.
         assertTrue(cluster.truth().serial() <= serial + 2);
@@ -530,7 +530,7 @@ class ReplicaControllerTest {
         cluster.members.forEach(each -> each.files.failsChecks = true);
         await(one.control().delete(id, 60_000));
         requireKeptFor(60, id);
-        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.stored()));
+        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.storedClusterIds()));
     }
 
     @Test
@@ -655,7 +655,7 @@ class ReplicaControllerTest {
         one.restart();
         cluster.run(600);
         contains("left alone", one.trouble(99));
-        assertEquals(Set.of(99L), one.files.stored());
+        assertEquals(Set.of(99L), one.files.storedClusterIds());
     }
 
     @Test
@@ -666,12 +666,12 @@ class ReplicaControllerTest {
         cluster.run(600);
         contains("the main store was restored", two.trouble(shop));
         assertEquals(List.of(), List.copyOf(two.up().state.replicas()));
-        assertEquals(Set.of(shop, other), two.files.stored());
+        assertEquals(Set.of(shop, other), two.files.storedClusterIds());
         long fresh = await(one.control().restore("shop", Path.of("saved"), 0)).clusterId();
         await(one.control().delete(other, 0));
         cluster.run(60);
         requireVoters(fresh, 101L, 102L, 103L);
-        assertEquals(Set.of(fresh), two.files.stored());
+        assertEquals(Set.of(fresh), two.files.storedClusterIds());
     }
 
     private void runOldRelease(List<FakeMember> members, Runnable meanwhile) {
@@ -773,19 +773,19 @@ class ReplicaControllerTest {
                 one.control().update("shop", first, second, 0));
         await(one.control().update("shop", second, second, 6));
         KeyspaceObstacles obstacles = new KeyspaceObstacles(two.up().state, _ -> null, _ -> false);
-        assertEquals("unconfirmed", obstacles.atFrontend(0, second).getFirst().reason());
+        assertEquals("unconfirmed", obstacles.atFrontend(0, second).getFirst().metricLabel());
 
         three.kill();
         cluster.members.remove(three);
         cluster.announce();
         cluster.run(0);
-        assertNull(two.up().state.fenceOn(second));
+        assertNull(two.up().state.describeFenceOn(second));
     }
 
     @Test
     void memberConfirmsANewNameOnlyOnceItsConnectionsFollow() {
         CompletableFuture<Void> settled = new CompletableFuture<>();
-        three.up().state.routeWith(() -> settled);
+        three.up().state.setRoutingBarrier(() -> settled);
         CompletableFuture<Keyspace> call =
                 one.control()
                         .create("shop", new Address(1, List.of(), List.of()), 0, null)

@@ -22,46 +22,46 @@ class StartLimiterTest {
     @BeforeEach
     void fill() {
         for (long id = 1; id <= 8; id++) {
-            assertThat(starts.admits(id, Demand.NOBODY, () -> isUnderWay)).isTrue();
+            assertThat(starts.acquireOrQueue(id, Demand.NOBODY, () -> isUnderWay)).isTrue();
         }
-        assertThat(starts.admits(101, Demand.NOBODY, () -> isUnderWay)).isFalse();
-        assertThat(starts.admits(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
+        assertThat(starts.acquireOrQueue(101, Demand.NOBODY, () -> isUnderWay)).isFalse();
+        assertThat(starts.acquireOrQueue(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
     }
 
     @Test
     void eachReplicaThatServesLetsTheNextOneStart() {
-        starts.ended(7);
-        starts.ended(7);
+        starts.release(7);
+        starts.release(7);
         assertThat(looked).containsExactly(101L);
         assertThat(LongStream.of(7, 8, 101, 102, 103).filter(starts::isPending))
                 .containsExactly(8L, 101L, 102L);
-        assertThat(starts.admits(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
-        assertThat(starts.admits(101, Demand.NOBODY, () -> isUnderWay)).isTrue();
+        assertThat(starts.acquireOrQueue(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
+        assertThat(starts.acquireOrQueue(101, Demand.NOBODY, () -> isUnderWay)).isTrue();
     }
 
     @Test
     void replicasThatSomebodyWaitsForPassTheOthersButAreLimitedToo() {
         for (long id = 201; id <= 208; id++) {
-            assertThat(starts.admits(id, Demand.CLIENT, () -> isUnderWay)).isTrue();
+            assertThat(starts.acquireOrQueue(id, Demand.CLIENT, () -> isUnderWay)).isTrue();
         }
-        assertThat(starts.admits(102, Demand.CLIENT, () -> isUnderWay)).isFalse();
-        assertThat(starts.admits(301, Demand.PEER, () -> isUnderWay)).isTrue();
+        assertThat(starts.acquireOrQueue(102, Demand.CLIENT, () -> isUnderWay)).isFalse();
+        assertThat(starts.acquireOrQueue(301, Demand.PEER, () -> isUnderWay)).isTrue();
 
-        starts.ended(301);
-        starts.ended(201);
+        starts.release(301);
+        starts.release(201);
         assertThat(looked).containsExactly(102L);
 
-        LongStream.rangeClosed(1, 208).forEach(starts::ended);
+        LongStream.rangeClosed(1, 208).forEach(starts::release);
         assertThat(looked).containsExactly(102L, 101L);
     }
 
     @Test
     void onlyAwaitedReplicasStartUntilThePortsAreOpen() {
         CompletableFuture<Void> open = new CompletableFuture<>();
-        starts.awaitPorts(open);
-        starts.ended(1);
-        assertThat(starts.admits(201, Demand.CLIENT, () -> isUnderWay)).isTrue();
-        starts.ended(201);
+        starts.admitOnlyDemandedUntil(open);
+        starts.release(1);
+        assertThat(starts.acquireOrQueue(201, Demand.CLIENT, () -> isUnderWay)).isTrue();
+        starts.release(201);
         assertThat(looked).isEmpty();
 
         open.complete(null);
@@ -71,15 +71,15 @@ class StartLimiterTest {
 
     @Test
     void portsThatNeverOpenStopNoStart() {
-        starts.awaitPorts(new CompletableFuture<>());
-        nowNanos = StartLimiter.PATIENCES_MAX * StartLimiter.PATIENCE_NANOS;
+        starts.admitOnlyDemandedUntil(new CompletableFuture<>());
+        nowNanos = StartLimiter.SLOT_PERIODS_MAX * StartLimiter.SLOT_PERIOD_NANOS;
         var _ = turns.run();
         assertThat(looked).containsExactly(101L, 102L);
     }
 
     @Test
     void groupsWithoutAQuorumDoNotKeepTheOthersWaiting() {
-        nowNanos = StartLimiter.PATIENCE_NANOS;
+        nowNanos = StartLimiter.SLOT_PERIOD_NANOS;
         var _ = turns.run();
         assertThat(looked).containsExactly(101L, 102L);
     }
@@ -88,9 +88,9 @@ class StartLimiterTest {
     @Test
     void slowStartsKeepTheirPlacesButNotForEver() {
         isUnderWay = true;
-        for (int i = 0; i < StartLimiter.PATIENCES_MAX; i++) {
+        for (int i = 0; i < StartLimiter.SLOT_PERIODS_MAX; i++) {
             assertThat(looked).isEmpty();
-            nowNanos += StartLimiter.PATIENCE_NANOS;
+            nowNanos += StartLimiter.SLOT_PERIOD_NANOS;
             var _ = turns.run();
         }
         assertThat(looked).containsExactlyInAnyOrder(101L, 102L);
@@ -99,10 +99,10 @@ class StartLimiterTest {
     @Test
     void slowStartThatLosesItsQuorumGivesUpItsPlace() {
         isUnderWay = true;
-        nowNanos = StartLimiter.PATIENCE_NANOS;
+        nowNanos = StartLimiter.SLOT_PERIOD_NANOS;
         var _ = turns.run();
         isUnderWay = false;
-        nowNanos += StartLimiter.PATIENCE_NANOS;
+        nowNanos += StartLimiter.SLOT_PERIOD_NANOS;
         var _ = turns.run();
         assertThat(looked).containsExactly(101L, 102L);
     }

@@ -75,12 +75,12 @@ class LinksTest {
         }
 
         @Override
-        public void ended(long memberId) {
+        public void processEnded(long memberId) {
             reports.add("ended");
         }
 
         @Override
-        public void removed(long peerId) {
+        public void removalReportedBy(long peerId) {
             reports.add("removed");
         }
 
@@ -107,7 +107,7 @@ class LinksTest {
     @Test
     void awaitedReplicaAsksTheMembersThatLackItAlsoAfterTheyStartLater() {
         List<Long> requested = new ArrayList<>();
-        net.host(2).links().onRequest(requested::add);
+        net.host(2).links().setStartRequestListener(requested::add);
         Side awaited = new Side(9, 1);
         Side served = new Side(10, 1);
         one.transport.setAwaited(true);
@@ -121,7 +121,7 @@ class LinksTest {
         served.transport.setAwaited(false);
         net.host(2).kill();
         net.host(2).start();
-        net.host(2).links().onRequest(requested::add);
+        net.host(2).links().setStartRequestListener(requested::add);
         var _ = new Side(7, 2);
         net.run(SECOND);
         assertThat(requested).containsExactly(9L);

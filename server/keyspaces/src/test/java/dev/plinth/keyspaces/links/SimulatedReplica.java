@@ -123,7 +123,7 @@ final class SimulatedReplica {
         member = opened;
         due.clear();
         consensus().allowQuiescence();
-        consensus().shareTicks(host.ticks);
+        consensus().useTickBudget(host.ticks);
         consensus().shortenFirstElection();
         opened.begin(loop -> wake(opened, loop));
         wake(opened, WholeMember.Loop.RAFT);
@@ -191,7 +191,7 @@ final class SimulatedReplica {
 
     CompletableFuture<Void> put() {
         return new InternalProposer(member())
-                .executed(
+                .proposeAsync(
                         InternalRaftRequest.PUT_FIELD_NUMBER,
                         PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).build())
                 .toCompletableFuture();
@@ -216,7 +216,7 @@ final class SimulatedReplica {
     }
 
     CompletableFuture<Void> read() {
-        return new InternalProposer(member()).afterBarrier().toCompletableFuture();
+        return new InternalProposer(member()).readBarrier().toCompletableFuture();
     }
 
     /** Ends it without a last checkpoint. */

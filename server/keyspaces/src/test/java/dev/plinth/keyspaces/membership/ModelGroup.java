@@ -127,7 +127,7 @@ final class ModelGroup {
         replicas.put(id, new ClusterMember(id, "", urls, List.of(), isLearner));
     }
 
-    private void apply(GroupChange change) {
+    private void commit(GroupChange change) {
         switch (change) {
             case GroupChange.Probe() -> {}
             case GroupChange.Add(long id, List<String> urls) -> {
@@ -159,7 +159,7 @@ final class ModelGroup {
             }
         }
         // Nobody can foresee a fault, or know of one at once.
-        if (world.now - world.lastFaultAt > GroupReconciler.PROOF_NANOS + 100 * MILLI) {
+        if (world.now - world.lastFaultAt > GroupReconciler.PROOF_VALID_NANOS + 100 * MILLI) {
             assertThat(hasMajority()).as("a majority after %s", change).isTrue();
         }
         append();
@@ -204,14 +204,14 @@ final class ModelGroup {
         }
 
         @Override
-        public Set<Long> caughtUp() {
+        public Set<Long> caughtUpIds() {
             return stored.keySet().stream()
                     .filter(it -> stored.getOrDefault(it, 0L) == lastIndex)
                     .collect(Collectors.toSet());
         }
 
         @Override
-        public CompletableFuture<Progress> inspect() {
+        public CompletableFuture<Progress> readProgress() {
             wakes++;
             return world.soon()
                     .thenApply(_ ->
@@ -221,7 +221,7 @@ final class ModelGroup {
 
         /** A change is lost without a word if its leader falls, and so may its response be. */
         @Override
-        public CompletableFuture<?> take(GroupChange change) {
+        public CompletableFuture<?> apply(GroupChange change) {
             wakes++;
             CompletableFuture<Void> done = new CompletableFuture<>();
             long proposedIn = term;
@@ -233,7 +233,7 @@ final class ModelGroup {
                         boolean isTaken =
                                 !(change instanceof GroupChange.HandOver(long to)) || works(to);
                         if (isLeader() && term == proposedIn && isTaken) {
-                            apply(change);
+                            commit(change);
                             if (!member.losesResponse()) {
                                 done.complete(null);
                             }

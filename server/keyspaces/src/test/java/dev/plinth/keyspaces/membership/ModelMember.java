@@ -197,7 +197,7 @@ final class ModelMember {
         }
 
         @Override
-        public boolean hasTrouble(long clusterId) {
+        public boolean isReplicaDown(long clusterId) {
             return troubled.contains(clusterId);
         }
 
@@ -215,7 +215,7 @@ final class ModelMember {
         }
 
         @Override
-        public CompletionStage<String> ask(ClusterMember member, long timeoutNanos) {
+        public CompletionStage<String> fetchReport(ClusterMember member, long timeoutNanos) {
             world.requests++;
             ModelMember other = world.member(member.id());
             return soon().thenApply(
@@ -234,7 +234,7 @@ final class ModelMember {
         }
 
         @Override
-        public boolean isDamaged() {
+        public boolean isMainStoreDamaged() {
             return isDamaged;
         }
 

@@ -179,18 +179,20 @@ class RealGroupTest {
     private static final class Objecting implements DependentGroups {
         @Override
         public CompletionStage<Void> checkNewVoter() {
-            return CompletableFuture.failedStage(RefusedException.unmapped("voter"));
+            return CompletableFuture.failedStage(RefusedException.withUnknownStatus("voter"));
         }
 
         @Override
         public CompletionStage<Void> checkPromotion(long id) {
-            return CompletableFuture.failedStage(RefusedException.unmapped("promotion " + id));
+            return CompletableFuture.failedStage(
+                    RefusedException.withUnknownStatus("promotion " + id));
         }
 
         @Override
         public CompletionStage<List<ClusterMember>> remove(
                 long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
-            return CompletableFuture.failedStage(RefusedException.unmapped("removal " + id));
+            return CompletableFuture.failedStage(
+                    RefusedException.withUnknownStatus("removal " + id));
         }
     }
 
@@ -283,7 +285,7 @@ class RealGroupTest {
         }
 
         @Override
-        public boolean hasTrouble(long clusterId) {
+        public boolean isReplicaDown(long clusterId) {
             return false;
         }
 
@@ -298,7 +300,7 @@ class RealGroupTest {
         }
 
         @Override
-        public CompletionStage<String> ask(ClusterMember member, long timeoutNanos) {
+        public CompletionStage<String> fetchReport(ClusterMember member, long timeoutNanos) {
             Node other = nodes.stream().filter(it -> it.id == member.id()).findAny().orElseThrow();
             return CompletableFuture.completedStage(other.agent.report());
         }
@@ -309,7 +311,7 @@ class RealGroupTest {
         }
 
         @Override
-        public boolean isDamaged() {
+        public boolean isMainStoreDamaged() {
             return false;
         }
 

@@ -23,7 +23,7 @@ class DiskReserveTest {
 
     private List<Boolean> mayGrowAt(int percent) throws IOException {
         disk.putDurableFile(DATA.resolve("files"), new byte[CAPACITY / 100 * percent]);
-        now += DiskReserve.LOOK_NANOS;
+        now += DiskReserve.REFRESH_INTERVAL_NANOS;
         return sizes.stream().map(reserve::mayGrow).toList();
     }
 

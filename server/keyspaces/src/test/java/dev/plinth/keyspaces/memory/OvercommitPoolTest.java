@@ -54,7 +54,7 @@ final class OvercommitPoolTest {
         assertThat(a.ask(10)).isNotNull();
         assertThat(timer).isEmpty();
         assertThat(b.ask(1)).isNull();
-        pass(OvercommitPool.DUE_REVIEWS - 1);
+        pass(OvercommitPool.REVIEWS_UNTIL_OVERDUE - 1);
         assertThat(told).isEmpty();
         pass(1);
         assertThat(told).containsExactly("cut a");
@@ -70,7 +70,7 @@ final class OvercommitPoolTest {
         assertThat(b.ask(10)).isNull();
         assertThat(c.ask(10)).isNull();
         a.account.close();
-        pass(OvercommitPool.CLAIM_REVIEWS);
+        pass(OvercommitPool.REVIEWS_UNTIL_TURN_EXPIRES);
         assertThat(told).containsExactly("call b", "call c");
         assertThat(c.ask(10)).isNotNull();
     }

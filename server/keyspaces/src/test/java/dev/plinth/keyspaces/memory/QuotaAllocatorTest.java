@@ -28,7 +28,7 @@ class QuotaAllocatorTest {
 
     private static final class Store {
         long used;
-        final MemoryQuota quota = MemoryQuota.of(TOTAL).withUsage(() -> used);
+        final MemoryQuota quota = MemoryQuota.of(TOTAL).setUsageSource(() -> used);
 
         void use(long bytes) {
             used = bytes;
@@ -123,7 +123,7 @@ class QuotaAllocatorTest {
         stores.forEach(store -> store.use(0));
         pass(QuotaAllocator.RATIONED_SECONDS + 1);
         assertThat(timer).isEmpty();
-        assertThat(modest.quota.limitBytes()).isEqualTo(modest.quota.maxBytes());
+        assertThat(modest.quota.limitBytes()).isEqualTo(modest.quota.limitBytesIfAlone());
     }
 
     @Test
@@ -178,7 +178,7 @@ class QuotaAllocatorTest {
         stores.getFirst().flood();
         allocator.remove(stores.getFirst().quota);
         stores.getFirst().flood();
-        assertThat(main.quota.limitBytes()).isEqualTo(main.quota.maxBytes());
+        assertThat(main.quota.limitBytes()).isEqualTo(main.quota.limitBytesIfAlone());
         allocator.remove(stores.getLast().quota);
         assertThat(main.quota.limitBytes()).isEqualTo(TOTAL);
     }
@@ -223,7 +223,7 @@ class QuotaAllocatorTest {
     @Test
     void unreadBacklogIsTakenBackForAStoreThatFallsShort() {
         MemoryBudget stalled = new MemoryBudget(TOTAL);
-        stalled.showWholeBacklog();
+        stalled.countWholeBacklog();
         MemoryQuota requests = stalled.quotas().of(Kind.REQUESTS);
         long bytes = TOTAL * 7 / 10;
         allocator.add(
@@ -243,7 +243,7 @@ class QuotaAllocatorTest {
     void fanOutOfTheMainStoreLeavesRoomForKeyspaces() {
         List<MemoryBudget> all = budgets();
         all.getFirst().chargeBacklog(Use.WATCHES, 10 * TOTAL);
-        assertThat(all.getLast().largestBytes()).isGreaterThan(all.getLast().limitBytes() / 2);
+        assertThat(all.getLast().callBytesMax()).isGreaterThan(all.getLast().limitBytes() / 2);
     }
 
     @Test

@@ -29,7 +29,8 @@ class SharedDiskTest {
                     TestClock.ofNanos(() -> now),
                     QuietLog.create());
     private final SharedDisk.Quota share =
-            shared.join(1, new DataDir(disk, SHOP, null, QuietLog.create()), () -> databaseBytes);
+            shared.addReplica(
+                    1, new DataDir(disk, SHOP, null, QuietLog.create()), () -> databaseBytes);
 
     @BeforeEach
     void fillTheDisk() throws IOException {
@@ -41,7 +42,7 @@ class SharedDiskTest {
 
     private void resize(long capacityBytes) {
         disk.faults().capacity(capacityBytes);
-        now += DiskReserve.LOOK_NANOS;
+        now += DiskReserve.REFRESH_INTERVAL_NANOS;
     }
 
     @Test
@@ -53,11 +54,11 @@ class SharedDiskTest {
         assertThat(share.mustStop()).isFalse();
         databaseBytes++;
         assertThat(share.mustStop()).isTrue();
-        assertThat(shared.keepsStopped(1)).as("the others may need it").isFalse();
+        assertThat(shared.mustStayStopped(1)).as("the others may need it").isFalse();
         share.keepStopped();
-        assertThat(shared.keepsStopped(1)).isTrue();
+        assertThat(shared.mustStayStopped(1)).isTrue();
         resize(2 * OTHER_BYTES);
-        assertThat(shared.keepsStopped(1)).isFalse();
+        assertThat(shared.mustStayStopped(1)).isFalse();
     }
 
     @Test
@@ -71,7 +72,7 @@ class SharedDiskTest {
 
     @Test
     void onlyTheTimerLooksAtTheFiles() {
-        now += SharedDisk.MEASURE_NANOS;
+        now += SharedDisk.MEASURE_INTERVAL_NANOS;
         assertThat(share.mayGrow()).isFalse();
         assertThat(share.usedBytes()).isEqualTo(databaseBytes);
         assertThat(share.mustStop()).isFalse();
@@ -80,20 +81,20 @@ class SharedDiskTest {
 
     @Test
     void refusedSnapshotIsNotStoredAgainUntilItMayFit() {
-        assertThat(share.mayReceive(7, 0)).isTrue();
-        assertThat(share.mayReceive(7, SLACK_BYTES)).isFalse();
+        assertThat(share.mayReceiveSnapshot(7, 0)).isTrue();
+        assertThat(share.mayReceiveSnapshot(7, SLACK_BYTES)).isFalse();
         resize(SLACK_BYTES);
-        assertThat(share.mayReceive(8, 0)).isFalse();
-        assertThat(share.lacksSnapshot(6)).isTrue();
+        assertThat(share.mayReceiveSnapshot(8, 0)).isFalse();
+        assertThat(share.isBehindRefusedSnapshot(6)).isTrue();
 
         now += SharedDisk.RETRY_NANOS;
-        assertThat(share.mayReceive(9, 0)).isTrue();
+        assertThat(share.mayReceiveSnapshot(9, 0)).isTrue();
         resize(OTHER_BYTES);
-        assertThat(share.mayReceive(9, SLACK_BYTES)).isFalse();
-        assertThat(share.mayReceive(9, 0)).isFalse();
+        assertThat(share.mayReceiveSnapshot(9, SLACK_BYTES)).isFalse();
+        assertThat(share.mayReceiveSnapshot(9, 0)).isFalse();
 
         resize(2 * SLACK_BYTES);
-        assertThat(share.mayReceive(9, 0)).isTrue();
-        assertThat(share.lacksSnapshot(9)).isFalse();
+        assertThat(share.mayReceiveSnapshot(9, 0)).isTrue();
+        assertThat(share.isBehindRefusedSnapshot(9)).isFalse();
     }
 }

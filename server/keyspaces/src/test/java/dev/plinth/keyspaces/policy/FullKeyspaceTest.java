@@ -52,7 +52,11 @@ final class FullKeyspaceTest {
     void fill() {
         around = new ServiceSurroundings(folder, new MemoryBudget(8 << 20), Runnable::run);
         Tenants.limit(around);
-        around.context.memory().quotas().of(StoreQuotas.Kind.CALLS).withTotal(() -> LIMIT_BYTES);
+        around.context
+                .memory()
+                .quotas()
+                .of(StoreQuotas.Kind.CALLS)
+                .setTotalSource(() -> LIMIT_BYTES);
         methods =
                 new MethodTable(
                         new Services(around.context, false).methods(_ -> Meter.NONE),
@@ -144,7 +148,8 @@ final class FullKeyspaceTest {
     @Test
     void longRequestIsRefusedBeforeItArrives() {
         FakeCall call = open(KVGrpc.getTxnMethod());
-        assertThat(call.listener.announced(1 << 20, () -> 0)).isEqualTo(Call.Memory.AWAITED);
+        assertThat(call.listener.onLengthAnnounced(1 << 20, () -> 0))
+                .isEqualTo(Call.MemoryState.AWAITED);
         assertRefused(call);
     }
 
@@ -156,7 +161,7 @@ final class FullKeyspaceTest {
         for (int i = 0; i < 100; i++) {
             flood.add(open(KVGrpc.getRangeMethod()));
             if (sendsMessage) {
-                flood.getLast().listener.message(request, 0, request.length);
+                flood.getLast().listener.onMessage(request, 0, request.length);
             }
         }
         assertThat(flood).filteredOn(call -> !call.hasEnded()).hasSize(SPARE_CALLS);

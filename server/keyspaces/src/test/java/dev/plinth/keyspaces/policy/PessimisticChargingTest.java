@@ -191,8 +191,8 @@ final class PessimisticChargingTest {
     @Test
     void keyspaceKeepsOneValueWhileOtherStoresLeaveItLittle() {
         store(1, 1);
-        memory.quotas().of(StoreQuotas.Kind.REQUESTS).withTotal(() -> 1 << 20);
-        memory.quotas().of(StoreQuotas.Kind.UNRESERVED).withTotal(() -> 16 << 20);
+        memory.quotas().of(StoreQuotas.Kind.REQUESTS).setTotalSource(() -> 1 << 20);
+        memory.quotas().of(StoreQuotas.Kind.UNRESERVED).setTotalSource(() -> 16 << 20);
         FakeCall call = around.call(KVGrpc.getPutMethod(), Headers.NONE, keep(0));
         applyProposal();
 
@@ -231,7 +231,7 @@ final class PessimisticChargingTest {
         long unreadBytes = calls.stream().filter(call -> call.end().isOk()).count() * valueBytes;
         assertThat(unreadBytes).isBetween(memory.limitBytes() / 2, memory.limitBytes() * 5 / 4);
 
-        calls.forEach(call -> call.listener.ended());
+        calls.forEach(call -> call.listener.onEnded());
         assertThat(memory.chargedBytes(Use.READS)).isZero();
         assertThat(memory.quotas().of(StoreQuotas.Kind.UNRESERVED).usedBytes()).isZero();
     }
@@ -241,7 +241,7 @@ final class PessimisticChargingTest {
         store(1, 1);
         FakeCall call = call(outdatedUpdate());
         try (Reservation lists = new Reservation(memory, Use.READS)) {
-            assertThat(lists.tryAcquire(memory.largestBytes())).isTrue();
+            assertThat(lists.tryAcquire(memory.callBytesMax())).isTrue();
             store(1, LARGE_BYTES);
             applyProposal();
 

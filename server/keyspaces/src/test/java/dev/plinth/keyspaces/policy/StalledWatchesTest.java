@@ -109,7 +109,7 @@ final class StalledWatchesTest {
     void frozenConnectionLeavesTheReserveToOthers() {
         becomeKeyspace();
         Client frozen =
-                Client.connected(
+                Client.ofConnection(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), null, false);
         for (int i = 0; i < STREAMS; i++) {
             var _ = watch(VALUE_BYTES, frozen);
@@ -166,7 +166,7 @@ final class StalledWatchesTest {
 
     private void read(FakeCall call) {
         call.isReady = true;
-        call.listener.ready();
+        call.listener.onReady();
         around.serveWatches(pool);
     }
 

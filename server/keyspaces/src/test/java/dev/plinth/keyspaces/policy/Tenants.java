@@ -18,7 +18,7 @@ final class Tenants {
     static void limit(ServiceSurroundings around, OvercommitPool.Account overcommit) {
         ServiceContext context = around.context;
         MemberState state = context.state();
-        context.memory().quotas().of(Kind.CALLS).withTotal(() -> Integer.MAX_VALUE);
+        context.memory().quotas().of(Kind.CALLS).setTotalSource(() -> Integer.MAX_VALUE);
         around.usePolicy(
                 new TenantPolicy(
                         state.auth(),

@@ -14,7 +14,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.server.rpc.GrpcRequests;
+import dev.plinth.server.rpc.GrpcRequestHandler;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
@@ -56,7 +56,7 @@ final class UnreadWatchStreamsTest {
 
     private final class SentBytes implements Meter {
         @Override
-        public void sent(int bytes) {
+        public void onResponseSent(int bytes) {
             sentBytes += bytes;
         }
     }
@@ -71,7 +71,8 @@ final class UnreadWatchStreamsTest {
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
         client =
                 new PausedClient(
-                        new GrpcRequests(methods, Client.connected(address, null, false), null));
+                        new GrpcRequestHandler(
+                                methods, Client.ofConnection(address, null, false), null));
     }
 
     @AfterEach

@@ -99,7 +99,7 @@ final class WatchOvercommitTest {
             boolean hasRead = reads && !call.isReady;
             if (hasRead) {
                 call.isReady = true;
-                call.listener.ready();
+                call.listener.onReady();
             }
             return around.store.watchHub().doWork(0) > 0 || hasRead;
         }

@@ -45,7 +45,7 @@ class DiskChargeTest extends OnSmallDisks {
      */
     private void assertFloodStaysBelow(long bytes, Watched store) throws InterruptedException {
         TenantClient client = new TenantClient(store.replica());
-        Path log = store.replica().opened().around().dir().wal();
+        Path log = store.replica().opened().context().dir().wal();
         for (int i = 0; i < 120; i++) {
             succeed(client, KVGrpc.getTxnMethod(), IDLE_TXN);
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
@@ -115,12 +115,12 @@ class DiskChargeTest extends OnSmallDisks {
             assertThat(put(client, "k" + i, MIB)).matches(Status::isOk);
         }
         if (isAllowed) {
-            follower.await(replica -> replica.wantedEnd() != null);
-            assertThat(follower.replica().end()).isNull();
-            follower.replica().endAsWanted();
+            follower.await(replica -> replica.pendingStopReason() != null);
+            assertThat(follower.replica().stopReason()).isNull();
+            follower.replica().stopIfStillNeeded();
         }
-        assertThat(follower.await(replica -> replica.end() != null).replica().end())
-                .extracting(Replica.End::reason)
+        assertThat(follower.await(replica -> replica.stopReason() != null).replica().stopReason())
+                .extracting(Replica.StopReason::reason)
                 .isEqualTo(RunningReplica.NO_ROOM);
         follower.replica().close();
         assertThatThrownBy(() -> third.open(shop)).hasMessage(RunningReplica.NO_ROOM);
@@ -133,14 +133,14 @@ class DiskChargeTest extends OnSmallDisks {
 
     private static Watched join(TestHost on, Keyspace keyspace, long id, Watched leader)
             throws Exception {
-        on.replicas.prepare(keyspace, id);
+        on.replicas.createEmptyFiles(keyspace, id);
         Watched joined = on.open(keyspace);
         leader.replica()
-                .members()
+                .clusterCalls()
                 .addLearner(id, List.of("http://localhost:" + id))
                 .toCompletableFuture()
                 .join();
-        joined.announced().replica().members().promoteSelf().toCompletableFuture().join();
+        joined.announced().replica().clusterCalls().promoteSelf().toCompletableFuture().join();
         return joined;
     }
 }

@@ -101,7 +101,7 @@ class FootprintTest {
     }
 
     private Watched used(int number) throws Exception {
-        host.replicas.found(keyspace(number), 1, null);
+        host.replicas.createFounderFiles(keyspace(number), 1, null);
         Watched replica = host.open(keyspace(number)).announced();
         replica.put("key", "value");
         replica.replica().opened().backend().get().forceCommit();
@@ -138,7 +138,7 @@ class FootprintTest {
             busy.put("key", value);
         }
         OpenedMember opened = busy.replica().opened();
-        Path log = opened.around().dir().wal();
+        Path log = opened.context().dir().wal();
         assertThat(diskBytes(log)).isGreaterThan(8 * MIB);
 
         WriteAheadLog wal = Objects.requireNonNull(opened.wal());
@@ -150,7 +150,7 @@ class FootprintTest {
             do {
                 skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
             } while (wal.review() == WriteAheadLog.Load.BUSY);
-            shrinker.turn();
+            shrinker.shrinkUnlessBusy();
             wal.purge(5);
             if (diskBytes(log) <= MIB) {
                 break;

@@ -88,7 +88,7 @@ class GreedyTenantTest {
                         new ConcurrentHashMap<>(),
                         "--bcrypt-cost=4");
         replica = found(host, 1);
-        replica.services().memory().quotas().of(Kind.SETTINGS).withTotal(() -> 1 << 20);
+        replica.services().memory().quotas().of(Kind.SETTINGS).setTotalSource(() -> 1 << 20);
         greedy = new TenantClient(replica);
     }
 
@@ -99,7 +99,7 @@ class GreedyTenantTest {
 
     private static Replica found(TestHost on, long id) throws Exception {
         Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
-        on.replicas.found(keyspace, 1, null);
+        on.replicas.createFounderFiles(keyspace, 1, null);
         return on.open(keyspace).announced().replica();
     }
 
@@ -258,7 +258,7 @@ class GreedyTenantTest {
         host.engines.reclaimWith(
                 new KeyspaceEngines.Reclaimer() {
                     @Override
-                    public void inASecond(Runnable task) {
+                    public void runAfterOneSecond(Runnable task) {
                         timer.add(task);
                     }
 
@@ -277,7 +277,7 @@ class GreedyTenantTest {
             ClientPolicy tenant = each.services().state().policy();
             Tokens tokens = each.services().state().auth().tokens();
             AtomicInteger logins = new AtomicInteger();
-            repeatUntilRefused(() -> tenant.calls().charge(1000, /* isExempt= */ false));
+            repeatUntilRefused(() -> tenant.callQuota().charge(1000, /* isExempt= */ false));
             repeatUntilRefused(() -> each.services().memory().chargeWatcher(100_000));
             repeatUntilRefused(() -> {
                 tenant.checkLogin();
@@ -305,8 +305,8 @@ class GreedyTenantTest {
 
     @Test
     void numberOfKeyspacesFollowsTheMemory() {
-        assertThat(host.engines.obstacle(8)).isNull();
-        assertThat(host.engines.obstacle(9)).contains("enough for 8 keyspaces");
+        assertThat(host.engines.whyTooLittleMemoryFor(8)).isNull();
+        assertThat(host.engines.whyTooLittleMemoryFor(9)).contains("enough for 8 keyspaces");
     }
 
     private static WatchRequest watch(String key) {
@@ -368,7 +368,7 @@ class GreedyTenantTest {
         succeed(KVGrpc.getPutMethod(), put(LONG));
         succeed(InsightCalls.DU, StringValue.of("{}"));
         MemoryQuota requests = replica.services().memory().quotas().of(Kind.REQUESTS);
-        requests.withTotal(() -> LONG.length()).shareThrough(null);
+        requests.setTotalSource(() -> LONG.length()).setAllocation(null);
         assertRefused(greedy.call(InsightCalls.DU, StringValue.of("{}")), "a call gets at most");
     }
 
@@ -377,7 +377,7 @@ class GreedyTenantTest {
         Tokens tokens = replica.services().state().auth().tokens();
         String first = tokens.assign("t", LONG.repeat(2), 1);
         String second = tokens.assign("t", LONG.repeat(2), 2);
-        assertThat(tokens.caller(first, 0).user()).isSameAs(tokens.caller(second, 0).user());
+        assertThat(tokens.callerOf(first, 0).user()).isSameAs(tokens.callerOf(second, 0).user());
     }
 
     @Test
@@ -391,9 +391,9 @@ class GreedyTenantTest {
 
     @Test
     void oneWarningOfManyKeyspacesTakesFewLines() throws Exception {
-        List<Log> logs = new ArrayList<>(List.of(replica.opened().around().log()));
+        List<Log> logs = new ArrayList<>(List.of(replica.opened().context().log()));
         for (int id = 2; id <= 7; id++) {
-            logs.add(found(host, id).opened().around().log());
+            logs.add(found(host, id).opened().context().log());
         }
         IntStream.range(0, 50).forEach(_ -> logs.getFirst().warn("too late"));
         logs.forEach(log -> log.warn("too late"));
@@ -407,9 +407,9 @@ class GreedyTenantTest {
 
     @Test
     void infoLinesOfOneKeyspaceAreLimited() throws Exception {
-        Log other = found(host, 2).opened().around().log();
+        Log other = found(host, 2).opened().context().log();
         IntStream.range(0, 1000)
-                .forEach(i -> replica.opened().around().log().info("added a role " + i));
+                .forEach(i -> replica.opened().context().log().info("added a role " + i));
         other.info("added a user");
         assertThat(host.lines.text().lines())
                 .filteredOn(line -> line.contains("added a role"))
@@ -458,7 +458,7 @@ class GreedyTenantTest {
         succeed(KVGrpc.getPutMethod(), large);
         MemoryBudget memory = replica.services().memory();
         Reservation unread = new Reservation(memory, MemoryBudget.Use.READS);
-        assertThat(unread.tryAcquire(memory.largestBytes())).isTrue();
+        assertThat(unread.tryAcquire(memory.callBytesMax())).isTrue();
         TxnRequest.Builder update = TxnRequest.newBuilder();
         update.addCompareBuilder()
                 .setKey(large.getKey())
@@ -484,9 +484,11 @@ class GreedyTenantTest {
     void limitsOfTenantsComeOutOfTheSharedPart() {
         // The member has 64 MiB of each, and 3 MiB for settings, tokens and calls.
         for (Kind kind : List.of(Kind.SHARED, Kind.REQUESTS)) {
-            assertThat(replica.services().memory().quotas().of(kind).maxBytes())
+            assertThat(replica.services().memory().quotas().of(kind).limitBytesIfAlone())
                     .isEqualTo(
-                            replica.services().memory().quotas().of(Kind.LOG).maxBytes() / 64 * 61);
+                            replica.services().memory().quotas().of(Kind.LOG).limitBytesIfAlone()
+                                    / 64
+                                    * 61);
         }
     }
 }

@@ -78,7 +78,7 @@ class HungDiskTest {
 
     private static Watched found(TestHost host, String name, long id) throws Exception {
         Keyspace keyspace = TestHost.keyspace(name, id, 0, 64 << 20);
-        host.replicas.found(keyspace, 1, null);
+        host.replicas.createFounderFiles(keyspace, 1, null);
         return host.open(keyspace).announced();
     }
 
@@ -97,17 +97,17 @@ class HungDiskTest {
             Watched main = isMainBusy ? busy : found(second, "quiet", 3);
             OtherStores others = new OtherStores();
             host.replicas.shareWatchdogWith(main.replica().opened(), others);
-            assertThat(KeyspaceObstacles.of(idle.replica())).isEmpty();
+            assertThat(KeyspaceObstacles.inReplica(idle.replica())).isEmpty();
 
             isFrozen = _ -> true;
             CompletableFuture<Void> put = beginPut(busy);
             try {
                 hung.join();
                 pass(8);
-                assertThat(KeyspaceObstacles.of(idle.replica()))
-                        .extracting(KeyspaceObstacles.Found::reason)
+                assertThat(KeyspaceObstacles.inReplica(idle.replica()))
+                        .extracting(KeyspaceObstacles.FoundObstacle::metricLabel)
                         .containsExactly("disk-stall");
-                assertThat(idle.replica().watchdog().complaint())
+                assertThat(idle.replica().watchdog().stallReason())
                         .contains("disk hangs")
                         .doesNotContain("busy");
                 assertThat(others.diskStall()).contains("disk hangs");
@@ -117,7 +117,7 @@ class HungDiskTest {
             put.join();
             busy.put("k", "w");
             pass(1);
-            assertThat(KeyspaceObstacles.of(idle.replica())).isEmpty();
+            assertThat(KeyspaceObstacles.inReplica(idle.replica())).isEmpty();
             assertThat(others.diskStall()).isNull();
         }
     }
@@ -140,9 +140,9 @@ class HungDiskTest {
                 neighbour.put("k", "v");
                 pass(20);
                 assertThat(others.diskStall()).isNull();
-                assertThat(KeyspaceObstacles.of(neighbour.replica())).isEmpty();
-                assertThat(KeyspaceObstacles.of(busy.replica()))
-                        .extracting(KeyspaceObstacles.Found::reason)
+                assertThat(KeyspaceObstacles.inReplica(neighbour.replica())).isEmpty();
+                assertThat(KeyspaceObstacles.inReplica(busy.replica()))
+                        .extracting(KeyspaceObstacles.FoundObstacle::metricLabel)
                         .contains("disk-stall");
             } finally {
                 thawed.complete(null);

@@ -166,7 +166,7 @@ class IncrementalDeleterTest {
     void fileThatStaysInUseIsLeftToItsUser() throws IOException {
         try (DiskFile reader = real.open(FILE, 0, OpenFlag.READ)) {
             delete();
-            nanos += IncrementalDeleter.PATIENCE_NANOS;
+            nanos += IncrementalDeleter.OTHER_USERS_TIMEOUT_NANOS;
             assertThat(isBusyAfter(1)).isFalse();
             assertThat(reader.size()).isEqualTo(BYTES);
         }
@@ -217,7 +217,7 @@ class IncrementalDeleterTest {
         Keyspace shop = TestHost.keyspace("shop", 0xabc, 2479, 0);
         try (TestHost host =
                 new TestHost(real, FOLDER, new ConcurrentHashMap<>(), "--wal-dir=/logs")) {
-            host.replicas.prepare(shop, 1);
+            host.replicas.createEmptyFiles(shop, 1);
             List<Path> files =
                     List.of(
                             host.replicas.directory(shop).resolve("member/snap/large"),

@@ -66,23 +66,23 @@ class MemberReplicasTest {
     }
 
     private static Watched found(TestHost host, Keyspace keyspace) throws Exception {
-        host.replicas.found(keyspace, 1, null);
+        host.replicas.createFounderFiles(keyspace, 1, null);
         return host.open(keyspace).announced();
     }
 
     private static Watched join(TestHost host, Keyspace keyspace, long id, Watched leader)
             throws Exception {
-        host.replicas.prepare(keyspace, id);
+        host.replicas.createEmptyFiles(keyspace, id);
         Watched joined = host.open(keyspace);
-        ClusterCalls members = leader.replica().members();
+        ClusterCalls members = leader.replica().clusterCalls();
         members.addLearner(id, List.of("http://localhost:" + id)).toCompletableFuture().join();
-        joined.announced().replica().members().promoteSelf().toCompletableFuture().join();
+        joined.announced().replica().clusterCalls().promoteSelf().toCompletableFuture().join();
         return joined;
     }
 
     private Path save(Watched source) throws Exception {
         source.replica().close();
-        byte[] database = Files.readAllBytes(source.replica().opened().around().dir().database());
+        byte[] database = Files.readAllBytes(source.replica().opened().context().dir().database());
         Path snapshot = Files.write(folder.resolve("snapshot"), database);
         return Files.write(
                 snapshot, SavedSnapshot.sha256().digest(database), StandardOpenOption.APPEND);
@@ -114,14 +114,14 @@ class MemberReplicasTest {
         TestHost host = host("a", "--wal-dir=" + folder.resolve("logs"));
         Watched first = found(host, SHOP);
         assertThat(first.member().clusterVersion()).isEqualTo("3.7.0");
-        assertThat(first.replica().addedCalls())
+        assertThat(first.replica().extensionCalls())
                 .containsOnlyKeys(InsightCalls.DU, InsightCalls.TOP, InsightCalls.DOCTOR);
         first.put("k", "v");
         assertThatThrownBy(() -> host.replicas.delete(SHOP.clusterId()))
                 .hasMessageContaining("in use");
         first.replica().close();
 
-        assertThatThrownBy(() -> host.replicas.prepare(SHOP, 2))
+        assertThatThrownBy(() -> host.replicas.createEmptyFiles(SHOP, 2))
                 .hasMessageContaining("already exists");
         assertThat(folder.resolve("logs/keyspaces/shop.abc.1")).isNotEmptyDirectory();
         assertThat(folder.resolve("a/keyspaces/shop.abc/member/wal")).doesNotExist();
@@ -183,14 +183,14 @@ class MemberReplicasTest {
         try (Database database =
                 Database.open(
                         new LinuxDisk(),
-                        source.replica().opened().around().dir().database(),
+                        source.replica().opened().context().dir().database(),
                         Options.etcd())) {
             database.update(change ->
                     change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes())
                             .put("plinthCatalog/other".getBytes(ISO_8859_1), new byte[1]));
         }
 
-        host.replicas.found(COPY, 5, save(source));
+        host.replicas.createFounderFiles(COPY, 5, save(source));
         assertThat(
                         Files.readString(
                                 host.replicas.directory(COPY).resolve("member/snap/db"),
@@ -213,13 +213,13 @@ class MemberReplicasTest {
         byte[] bytes = Files.readAllBytes(snapshot);
         bytes[9000] ^= 1;
         Files.write(snapshot, bytes);
-        assertThatThrownBy(() -> host.replicas.found(COPY, 1, snapshot))
+        assertThatThrownBy(() -> host.replicas.createFounderFiles(COPY, 1, snapshot))
                 .hasMessageContaining("the snapshot is damaged");
         Files.write(snapshot, Arrays.copyOf(bytes, 8192));
-        assertThatThrownBy(() -> host.replicas.found(COPY, 1, snapshot))
+        assertThatThrownBy(() -> host.replicas.createFounderFiles(COPY, 1, snapshot))
                 .hasMessageContaining("does not end with a checksum");
         Files.write(snapshot, SavedSnapshot.sha256().digest());
-        assertThatThrownBy(() -> host.replicas.found(COPY, 1, snapshot))
+        assertThatThrownBy(() -> host.replicas.createFounderFiles(COPY, 1, snapshot))
                 .hasMessageContaining("not a database of etcd");
         assertThat(folder.resolve("a/keyspaces").toFile().list()).containsExactly("shop.abc");
     }
@@ -231,7 +231,7 @@ class MemberReplicasTest {
         Watched lost = join(host("b"), SHOP, 2, leader);
         lost.put("k", "v");
         assertThat(leader.revision()).isEqualTo(2);
-        before.replicas.prepare(COPY, 1);
+        before.replicas.createEmptyFiles(COPY, 1);
         hosts.forEach(TestHost::close);
 
         // The mark outlasts a run in which the replica does not start.
@@ -260,9 +260,11 @@ class MemberReplicasTest {
                     throw new IllegalStateException("broken");
                 });
         assertThatThrownBy(() -> failing.put("k", "w")).hasMessageContaining("STOPPED");
-        assertThat(failing.await(replica -> replica.end() != null).replica().end())
-                .isEqualTo(new Replica.End(Replica.End.Kind.FAILED, "apply-loop: broken"));
-        Path database = failing.replica().opened().around().dir().database();
+        assertThat(failing.await(replica -> replica.stopReason() != null).replica().stopReason())
+                .isEqualTo(
+                        new Replica.StopReason(
+                                Replica.StopReason.Kind.FAILED, "apply-loop: broken"));
+        Path database = failing.replica().opened().context().dir().database();
         byte[] atFailure = Files.readAllBytes(database);
         failing.replica().close();
         assertThat(database).hasBinaryContent(atFailure);
@@ -291,7 +293,7 @@ class MemberReplicasTest {
                 .toCompletableFuture()
                 .join();
         follower.replica().close();
-        Path database = follower.replica().opened().around().dir().database();
+        Path database = follower.replica().opened().context().dir().database();
         Files.writeString(
                 database,
                 Files.readString(database, ISO_8859_1).replace("marker", "broken"),
@@ -299,31 +301,33 @@ class MemberReplicasTest {
         Watched reopened = host.open(SHOP);
         assertThatThrownBy(() -> reopened.replica().opened().store().hashKv(0))
                 .isInstanceOf(DatabaseException.Corrupted.class);
-        Replica damaged = reopened.await(replica -> replica.wantedEnd() != null).replica();
-        damaged.delayEnd("m3 hangs");
-        assertThat(damaged.endDelay()).contains("m3 hangs");
-        assertThat(damaged.end()).isNull();
-        damaged.endAsWanted();
-        assertThat(damaged.end()).extracting(Replica.End::kind).isEqualTo(Replica.End.Kind.DAMAGED);
+        Replica damaged = reopened.await(replica -> replica.pendingStopReason() != null).replica();
+        damaged.noteStopDelayed("m3 hangs");
+        assertThat(damaged.describeStopDelay()).contains("m3 hangs");
+        assertThat(damaged.stopReason()).isNull();
+        damaged.stopIfStillNeeded();
+        assertThat(damaged.stopReason())
+                .extracting(Replica.StopReason::kind)
+                .isEqualTo(Replica.StopReason.Kind.DAMAGED);
     }
 
     @Test
     void replicaWithoutItsLogIsDamaged() throws Exception {
         TestHost host = host("a");
-        host.replicas.found(SHOP, 1, null);
+        host.replicas.createFounderFiles(SHOP, 1, null);
         Files.move(host.replicas.directory(SHOP).resolve("member/wal"), folder.resolve("moved"));
         assertThatThrownBy(() -> host.replicas.checkFiles(SHOP, 1))
                 .isInstanceOf(DamageException.class);
         assertThatThrownBy(() -> host.open(SHOP)).isInstanceOf(DamageException.class);
         host.replicas.setAside(SHOP.clusterId());
-        assertThat(host.replicas.storedId(SHOP)).isEmpty();
-        assertThat(host.replicas.stored()).containsExactly(SHOP.clusterId());
+        assertThat(host.replicas.storedReplicaId(SHOP)).isEmpty();
+        assertThat(host.replicas.storedClusterIds()).containsExactly(SHOP.clusterId());
     }
 
     @Test
     void checkOfClosedFilesObjectsToADatabaseThatCannotBeOpened() throws Exception {
         TestHost host = host("a");
-        host.replicas.prepare(COPY, 1);
+        host.replicas.createEmptyFiles(COPY, 1);
         host.replicas.checkFiles(COPY, 1);
         found(host, SHOP).replica().close();
         host.replicas.checkFiles(SHOP, 1);
@@ -336,7 +340,7 @@ class MemberReplicasTest {
     @Test
     void checkOfClosedFilesNeedsTheDatabaseIfTheLogCannotRebuildIt() throws Exception {
         TestHost host = host("a");
-        host.replicas.found(COPY, 1, save(found(host, SHOP)));
+        host.replicas.createFounderFiles(COPY, 1, save(found(host, SHOP)));
         host.replicas.checkFiles(COPY, 1);
         Files.delete(host.replicas.directory(COPY).resolve("member/snap/db"));
         assertThatThrownBy(() -> host.replicas.checkFiles(COPY, 1))
@@ -355,7 +359,7 @@ class MemberReplicasTest {
                         found(host, SHOP).replica().services().state().auth().tokens(),
                         found(host, COPY).replica().services().state().auth().tokens(),
                         JwtOptions.parse(",sign-method=HS256,priv-key=key")
-                                .tokens(
+                                .createTokens(
                                         _ ->
                                                 "a secret of some length, in raw bytes"
                                                         .getBytes(ISO_8859_1),
@@ -365,9 +369,9 @@ class MemberReplicasTest {
             String token = issuer.complete("", "root", 7);
             for (Tokens store : stores) {
                 if (store.equals(issuer)) {
-                    assertThat(store.caller(token, 7).user()).isEqualTo("root");
+                    assertThat(store.callerOf(token, 7).user()).isEqualTo("root");
                 } else {
-                    assertThatThrownBy(() -> store.caller(token, 7))
+                    assertThatThrownBy(() -> store.callerOf(token, 7))
                             .hasMessage("INVALID_AUTH_TOKEN");
                 }
             }

@@ -53,7 +53,8 @@ class OddSnapshotTest {
         try (TestHost host =
                 new TestHost(new LinuxDisk(), folder.resolve("data"), new ConcurrentHashMap<>())) {
             assertThatThrownBy(() ->
-                            host.replicas.found(TestHost.keyspace("copy", 1, 0, 0), 1, database))
+                            host.replicas.createFounderFiles(
+                                    TestHost.keyspace("copy", 1, 0, 0), 1, database))
                     .isInstanceOf(StartException.class)
                     .hasMessageContainingAll("the snapshot cannot be used", reason)
                     .hasMessageNotContaining("db.tmp");

@@ -89,7 +89,7 @@ abstract class OnSmallDisks {
 
     Watched found(long id, long quotaBytes) throws Exception {
         Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, quotaBytes);
-        host.replicas.found(keyspace, 1, null);
+        host.replicas.createFounderFiles(keyspace, 1, null);
         return host.open(keyspace).announced();
     }
 

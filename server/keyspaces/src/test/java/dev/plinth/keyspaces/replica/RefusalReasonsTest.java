@@ -23,8 +23,8 @@ class RefusalReasonsTest extends OnSmallDisks {
     private static final Keyspace FIRST = TestHost.keyspace("k1", 1, 0, 0);
 
     private static List<String> reasons(Watched store) {
-        return KeyspaceObstacles.of(store.replica()).stream()
-                .map(KeyspaceObstacles.Found::reason)
+        return KeyspaceObstacles.inReplica(store.replica()).stream()
+                .map(KeyspaceObstacles.FoundObstacle::metricLabel)
                 .toList();
     }
 
@@ -56,7 +56,7 @@ class RefusalReasonsTest extends OnSmallDisks {
     void replicaThatJoins() throws Exception {
         Watched leader = found(1, 0);
         TestHost other = host(new SmallDisk(folder.resolve("b")), "b");
-        other.replicas.prepare(FIRST, 2);
+        other.replicas.createEmptyFiles(FIRST, 2);
         Watched joining = other.open(FIRST);
         // A replica that has just started is given some seconds to find its leader.
         for (int i = 0; i < 100; i++) {
@@ -65,7 +65,7 @@ class RefusalReasonsTest extends OnSmallDisks {
         assertThat(reasons(joining)).contains("no-leader");
 
         leader.replica()
-                .members()
+                .clusterCalls()
                 .addLearner(2, List.of("http://localhost:2"))
                 .toCompletableFuture()
                 .join();
@@ -85,7 +85,7 @@ class RefusalReasonsTest extends OnSmallDisks {
         store.replica().opened().backend().get().forceCommit();
         store.replica().opened().store().compactor().saveIndexSoon().toCompletableFuture().join();
         store.replica().close();
-        Path database = store.replica().opened().around().dir().database();
+        Path database = store.replica().opened().context().dir().database();
         String content = Files.readString(database, ISO_8859_1);
         Files.writeString(database, content.replace("marker", "broken"), ISO_8859_1);
 

@@ -58,7 +58,7 @@ class ReplicaFoldersTest {
                             SHOP,
                             id,
                             dir ->
-                                    files.empty(
+                                    files.writeForEmptyKeyspace(
                                             dir,
                                             new ClusterMember(
                                                     id,
@@ -66,7 +66,7 @@ class ReplicaFoldersTest {
                                                     List.of("http://a:1"),
                                                     List.of(),
                                                     false)));
-            case 2, 4 -> folders.create(SHOP, id, files::joining);
+            case 2, 4 -> folders.create(SHOP, id, files::writeForJoining);
             case 1, 3 -> folders.setAside(SHOP.clusterId());
             default -> folders.delete(SHOP.clusterId());
         }
@@ -94,7 +94,7 @@ class ReplicaFoldersTest {
             SimulatedDisk restarted = disk.crash(call);
             MemberContext main = on(restarted, first);
             ReplicaFolders found = new ReplicaFolders(main);
-            long id = found.storedId(SHOP).orElse(0);
+            long id = found.storedReplicaId(SHOP).orElse(0);
             assertThat(id)
                     .as("crash at call %d", call)
                     .isIn(IDS.subList(done, Math.min(done + 2, IDS.size())));

@@ -92,8 +92,8 @@ class ShortageTest extends OnSmallDisks {
 
     private List<String> doctor() {
         String page =
-                ExpositionFormat.PROMETHEUS.write(store.replica().opened().around().metrics());
-        return RuleEvaluation.of(
+                ExpositionFormat.PROMETHEUS.write(store.replica().opened().context().metrics());
+        return RuleEvaluation.evaluate(
                         new MemberFacts("1", "v", new MetricsPage(page), Map.of(), Set.of(), 1, 0))
                 .findings()
                 .stream()
@@ -103,7 +103,7 @@ class ShortageTest extends OnSmallDisks {
     }
 
     private void assertRefuses(Obstacle why, int health) {
-        assertThat(KeyspaceObstacles.of(store.replica()))
+        assertThat(KeyspaceObstacles.inReplica(store.replica()))
                 .singleElement()
                 .satisfies(found -> assertThat(found.text()).contains(why.text(), why.remedy()));
         assertThat(doctor()).contains(why.text());
@@ -123,7 +123,7 @@ class ShortageTest extends OnSmallDisks {
         for (int i = 0; i < 2; i++) {
             assertThat(put(client, "k", 1)).matches(Status::isOk);
         }
-        assertThat(KeyspaceObstacles.of(store.replica())).isEmpty();
+        assertThat(KeyspaceObstacles.inReplica(store.replica())).isEmpty();
         assertThat(doctor()).isEmpty();
         assertThat(List.of("/health", "/readyz/room")).allMatch(path -> probe(path) == 200);
     }
@@ -134,8 +134,8 @@ class ShortageTest extends OnSmallDisks {
                 .memory()
                 .quotas()
                 .of(kind)
-                .withTotal(() -> 1 << 30)
-                .shareThrough(
+                .setTotalSource(() -> 1 << 30)
+                .setAllocation(
                         new MemoryQuota.Allocation() {
                             @Override
                             public long limitBytes() {
@@ -143,7 +143,7 @@ class ShortageTest extends OnSmallDisks {
                             }
 
                             @Override
-                            public long maxBytes() {
+                            public long limitBytesIfAlone() {
                                 return bytes;
                             }
 
@@ -166,7 +166,7 @@ class ShortageTest extends OnSmallDisks {
     void reserveOfTheDisk() throws Exception {
         fill(54);
         // On a short disk the replica cuts its log, which could end the shortage at any moment.
-        disk.countOnly(store.replica().opened().around().dir().database());
+        disk.countOnly(store.replica().opened().context().dir().database());
         // With half of the reserve gone, no keyspace may grow, whatever its size.
         leaveFree(store, 49);
         // Before any put, as in an idle keyspace.
@@ -206,7 +206,7 @@ class ShortageTest extends OnSmallDisks {
         assertThat(probe("/readyz/room")).isEqualTo(503);
 
         Keyspace alone = TestHost.keyspace("alone", 2, 0, 0);
-        host.replicas.prepare(alone, 1);
+        host.replicas.createEmptyFiles(alone, 1);
         assertThat(Obstacle.of(host.open(alone).replica().services().state()))
                 .contains(Obstacle.NO_VERSION);
     }
@@ -328,14 +328,14 @@ class ShortageTest extends OnSmallDisks {
                 new SnapshotMetadata(
                         store.replica().opened().membership().view().confState(), index, 1);
         leaveFree(store, 110);
-        SnapshotSink.IncomingDatabase incoming = core(store).received().begin(metadata);
+        SnapshotSink.IncomingDatabase incoming = core(store).receivedSnapshots().begin(metadata);
         assertThatThrownBy(() -> receive(incoming, 30))
                 .hasMessageContaining("kept for the other stores");
         incoming.discard();
         leaveFree(store, 140);
         assertRefuses(Obstacle.SNAPSHOT, 503);
 
-        SnapshotSink.IncomingDatabase again = core(store).received().begin(metadata);
+        SnapshotSink.IncomingDatabase again = core(store).receivedSnapshots().begin(metadata);
         receive(again, 30);
         again.discard();
         assertServes();

@@ -27,7 +27,7 @@ final class TenantClient {
     private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
 
     TenantClient(Replica replica) {
-        Services all = new Services(replica.services(), false, replica.addedCalls());
+        Services all = new Services(replica.services(), false, replica.extensionCalls());
         calls = replica.services().memory().quotas().of(Kind.CALLS);
         services =
                 new LocalServices(

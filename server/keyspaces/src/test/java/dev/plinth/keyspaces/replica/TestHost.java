@@ -10,9 +10,9 @@ import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.threads.SharedThreads;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.Snapshot;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagParser;
@@ -134,7 +134,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                         case LEASES -> 4 << 20;
                         default -> 64 << 20;
                     };
-            quotas.of(kind).withTotal(() -> bytes);
+            quotas.of(kind).setTotalSource(() -> bytes);
         }
         return quotas;
     }
@@ -149,7 +149,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                                 "--election-timeout=100"));
         all.addAll(List.of(flags));
         ServerConfig config =
-                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(all).values());
+                ConfigRules.buildConfig(new FlagParser(FlagTable.standard()).parse(all).values());
         DataDir dir = new DataDir(disk, folder, config.identity().walDir(), log);
         dir.prepare();
         return new MemberContext(config, dir, disk, new SystemClock(), new Metrics(), log);
@@ -169,7 +169,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
 
     void setVersion(String newVersion) {
         version = newVersion;
-        replicas.mainChanged();
+        replicas.propagateMainVersion();
     }
 
     Watched open(Keyspace keyspace) throws StartException {
@@ -205,18 +205,21 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
         }
 
         void execute(int field, MessageLite request) {
-            new InternalProposer(member()).executed(field, request).toCompletableFuture().join();
+            new InternalProposer(member())
+                    .proposeAsync(field, request)
+                    .toCompletableFuture()
+                    .join();
         }
 
         long revision() {
-            new InternalProposer(member()).afterBarrier().toCompletableFuture().join();
+            new InternalProposer(member()).readBarrier().toCompletableFuture().join();
             return replica.opened().store().currentRevision();
         }
     }
 
     @Override
     public Attachment attach(
-            MemberContext around, Engine engine, MemberCore core, RunningParts parts) {
+            MemberContext around, OpenedStorage engine, MemberCore core, RunningParts parts) {
         long clusterId = engine.membership().clusterId();
         List<Long> self = List.of(clusterId, engine.membership().localId());
         ExecutorService sender = Executors.newSingleThreadExecutor();
@@ -272,13 +275,14 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
             return;
         }
         if (to != null) {
-            try (SnapshotSource.PinnedSnapshot pinned = from.states().pin(message)) {
+            try (SnapshotSource.PinnedSnapshot pinned = from.snapshotSource().pin(message)) {
                 ByteArrayOutputStream bytes = new ByteArrayOutputStream();
                 pinned.writeTo(Channels.newChannel(bytes), 0);
                 Snapshot snapshot = Objects.requireNonNull(pinned.message().snapshot());
-                SnapshotSink.IncomingDatabase database = to.received().begin(snapshot.metadata());
+                SnapshotSink.IncomingDatabase database =
+                        to.receivedSnapshots().begin(snapshot.metadata());
                 database.write(ByteBuffer.wrap(bytes.toByteArray()));
-                var _ = database.keep(snapshot);
+                var _ = database.persist(snapshot);
                 var _ = to.consensus().receiver().receive(List.of(pinned.message()), () -> {});
             } catch (IOException e) {
                 throw new UncheckedIOException(e);

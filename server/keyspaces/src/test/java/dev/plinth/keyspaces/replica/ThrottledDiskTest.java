@@ -143,7 +143,7 @@ class ThrottledDiskTest {
         try (TestHost host =
                 new TestHost(device, folder.resolve("data"), new ConcurrentHashMap<>())) {
             device.burstBytes = 0;
-            host.replicas.found(copy, 1, file);
+            host.replicas.createFounderFiles(copy, 1, file);
             assertThat(Files.size(host.replicas.directory(copy).resolve("member/snap/db")))
                     .isGreaterThan(4 * PIECE_BYTES);
         }

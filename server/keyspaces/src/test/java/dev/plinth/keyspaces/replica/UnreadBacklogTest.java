@@ -39,7 +39,7 @@ class UnreadBacklogTest {
             List<OvercommitPool.Account> accounts = new ArrayList<>();
             for (int id = 1; id <= 2; id++) {
                 Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
-                host.replicas.found(keyspace, 1, null);
+                host.replicas.createFounderFiles(keyspace, 1, null);
                 Replica replica = host.open(keyspace).announced().replica();
                 replicas.add(replica);
                 accounts.add(((TenantPolicy) replica.services().state().policy()).overcommit());
@@ -64,7 +64,7 @@ class UnreadBacklogTest {
             List<Replica> replicas = new ArrayList<>();
             for (int id = 1; id <= 3; id++) {
                 Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
-                host.replicas.found(keyspace, 1, null);
+                host.replicas.createFounderFiles(keyspace, 1, null);
                 replicas.add(host.open(keyspace).announced().replica());
             }
 

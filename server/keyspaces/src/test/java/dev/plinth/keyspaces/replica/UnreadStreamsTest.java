@@ -38,7 +38,7 @@ class UnreadStreamsTest {
     void start() throws Exception {
         host = new TestHost(new LinuxDisk(), folder.resolve("data"), new ConcurrentHashMap<>());
         Keyspace entry = TestHost.keyspace("k", 1, 0, 0);
-        host.replicas.found(entry, 1, null);
+        host.replicas.createFounderFiles(entry, 1, null);
         keyspace = host.open(entry).announced();
         client = new TenantClient(keyspace.replica());
     }
@@ -67,7 +67,7 @@ class UnreadStreamsTest {
         first.call.cancel();
 
         try (Reservation all = new Reservation(memory, MemoryBudget.Use.READS)) {
-            all.acquire(memory.largestBytes());
+            all.acquire(memory.callBytesMax());
             TenantClient.Open second = client.send(method, SnapshotRequest.getDefaultInstance());
             while (memory.waitingCalls() == 0) {
                 Thread.onSpinWait();

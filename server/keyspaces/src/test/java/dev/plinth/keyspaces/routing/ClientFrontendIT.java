@@ -127,7 +127,7 @@ class ClientFrontendIT {
         keyspaces.set(MAIN, all);
         ClientFrontend frontend = ClientFrontend.open(main.running(), main.clients(), keyspaces);
         opened.add(frontend);
-        frontend.settled().toCompletableFuture().join();
+        frontend.requestReview().toCompletableFuture().join();
         return frontend;
     }
 
@@ -174,12 +174,12 @@ class ClientFrontendIT {
         keyspaces.set(Address.NONE);
         ClientFrontend frontend = ClientFrontend.open(main.running(), clients, keyspaces);
         opened.add(frontend);
-        frontend.settled().toCompletableFuture().join();
-        assertThat(calls).doesNotContain("sparePeerLoop");
+        frontend.requestReview().toCompletableFuture().join();
+        assertThat(calls).doesNotContain("limitClientsOnPeerLoop");
 
         keyspaces.set(MAIN, shop(ACTIVE));
-        frontend.settled().toCompletableFuture().join();
-        assertThat(calls).containsSubsequence("sparePeerLoop", "listen");
+        frontend.requestReview().toCompletableFuture().join();
+        assertThat(calls).containsSubsequence("limitClientsOnPeerLoop", "listen");
     }
 
     @Test
@@ -350,7 +350,7 @@ class ClientFrontendIT {
         assertThat(List.of(clusterId(early), clusterId(operator))).containsOnly(main.clusterId());
         assertThat(ClientFrontend.mainClients(main.clients())).hasSize(2);
         assertThat(
-                        ClientFrontend.lockedOut(
+                        ClientFrontend.clientsLockedOutBy(
                                 main.running(),
                                 main.clients(),
                                 keyspaces,
@@ -381,7 +381,7 @@ class ClientFrontendIT {
         assertThat(way(metricsPort, "", "operator").get("/readyz").status()).isEqualTo(200);
 
         keyspaces.set(MAIN, shop(DELETED));
-        frontend.settled().toCompletableFuture().join();
+        frontend.requestReview().toCompletableFuture().join();
         assertThatThrownBy(() -> clusterId(way(port, "", "shop")))
                 .hasMessage("UNAVAILABLE: etcdserver: plinth: this keyspace has been deleted");
         assertThatThrownBy(() -> new Socket(LOOPBACK, ownPort).close())
@@ -403,9 +403,9 @@ class ClientFrontendIT {
             all.add(keyspace("zoo", 2, ACTIVE, address(taken.getLocalPort(), "", "")));
             all.add(keyspace("clash", 3, ACTIVE, address(metricsPort, "", "")));
             ClientFrontend frontend = open(all.toArray(Keyspace[]::new));
-            assertThat(frontend.portTrouble(taken.getLocalPort()))
+            assertThat(frontend.whyPortIsNotOpen(taken.getLocalPort()))
                     .contains("address already in use");
-            assertThat(frontend.portTrouble(metricsPort)).contains("the member itself");
+            assertThat(frontend.whyPortIsNotOpen(metricsPort)).contains("the member itself");
             text = operator.get("/metrics").text();
         }
         assertThat(text)

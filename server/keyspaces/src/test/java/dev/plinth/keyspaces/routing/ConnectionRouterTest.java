@@ -57,20 +57,20 @@ class ConnectionRouterTest {
         }
 
         @Override
-        public void await() {
+        public void waitForKeyspace() {
             decided("waiting");
         }
 
         @Override
-        public void cut() {
+        public void abort() {
             state = "cut";
         }
     }
 
     private Client connect(int port, String clientName) {
         Client client = new Client(new ClientInfo(port, "", clientName, false));
-        router.accepted(client);
-        router.arrived(client, client.clientInfo);
+        router.addHandshaking(client);
+        router.route(client, client.clientInfo);
         return client;
     }
 
@@ -84,12 +84,12 @@ class ConnectionRouterTest {
         keyspaces.set(Address.NONE, keyspace("k1", 1, CREATING, address(1, "", "")));
         Client patient = connect(1, "");
         Client late = connect(1, "");
-        router.giveUp(late);
+        router.waitTimedOut(late);
         assertThat(List.of(patient.state, late.state)).containsExactly("waiting", "creating");
 
         keyspaces.set(Address.NONE, running(1, ""));
         router.review(_ -> true);
-        router.giveUp(patient);
+        router.waitTimedOut(patient);
         assertThat(List.of(patient.state, late.state)).containsExactly("served", "cut");
 
         keyspaces.running.clear();
@@ -105,12 +105,12 @@ class ConnectionRouterTest {
         keyspaces.running.clear();
         keyspaces.starting.addAll(List.of(1L, 2L));
         List<Client> clients = List.of(connect(1, ""), connect(2, ""));
-        clients.forEach(router::giveUp);
+        clients.forEach(router::waitTimedOut);
         assertThat(clients).extracting(each -> each.state).containsOnly("waiting");
 
         var _ = running(1, "");
         keyspaces.starting.clear();
-        clients.forEach(router::giveUp);
+        clients.forEach(router::waitTimedOut);
 
         assertThat(clients)
                 .extracting(each -> each.state)
@@ -155,13 +155,13 @@ class ConnectionRouterTest {
         for (int i = 0; i < 3 * FILES; i++) {
             all.add(connect(1 + i % 2, ""));
             Client silent = new Client(new ClientInfo(0, "", "", false));
-            router.accepted(silent);
+            router.addHandshaking(silent);
             all.add(silent);
         }
         assertThat(all).extracting(each -> each.state).contains("too-many-connections");
         assertThat(all.stream().filter(each -> !each.state.equals("cut")).count())
                 .isLessThan(FILES - 3 * ConnectionQuotas.FILES_PER_KEYSPACE);
-        assertThat(router.isFull(3)).isFalse();
+        assertThat(router.isAtConnectionLimit(3)).isFalse();
         assertThat(connect(3, "").state).isEqualTo("served");
         assertThat(connect(0, "").state).isEqualTo("main");
     }
@@ -170,13 +170,13 @@ class ConnectionRouterTest {
     void keyspaceIsFullExactlyWhileItsConnectionsAreRefused() {
         keyspaces.set(Address.NONE, running(1, ""));
         List<Client> served = new ArrayList<>();
-        while (!router.isFull(1)) {
+        while (!router.isAtConnectionLimit(1)) {
             served.add(connect(1, ""));
             assertThat(served.getLast().state).isEqualTo("served");
         }
         assertThat(connect(1, "").state).isEqualTo("too-many-connections");
-        served.forEach(router::left);
-        assertThat(router.isFull(1)).isFalse();
+        served.forEach(router::remove);
+        assertThat(router.isAtConnectionLimit(1)).isFalse();
         assertThat(connect(1, "").state).isEqualTo("served");
     }
 
@@ -192,21 +192,21 @@ class ConnectionRouterTest {
         for (int port = 1; port <= 20; port++) {
             for (int i = 0; i < 400; i++) {
                 all.add(new Client(new ClientInfo(port, "", "", false)));
-                large.arrived(all.getLast(), all.getLast().clientInfo);
+                large.route(all.getLast(), all.getLast().clientInfo);
                 if (all.getLast().replica == null) {
-                    large.left(all.getLast());
+                    large.remove(all.getLast());
                 }
             }
         }
-        assertThat(large.connections(20)).isGreaterThan(30);
+        assertThat(large.connectionCount(20)).isGreaterThan(30);
         assertThat(all.stream().filter(each -> each.state.equals("served")).count())
                 .isLessThan(1000 - 20 * ConnectionQuotas.FILES_PER_KEYSPACE);
         List<Client> ofMain =
                 Stream.generate(() -> new Client(new ClientInfo(0, "", "", false)))
                         .limit(20)
                         .toList();
-        ofMain.forEach(large::accepted);
-        ofMain.forEach(each -> large.arrived(each, each.clientInfo));
+        ofMain.forEach(large::addHandshaking);
+        ofMain.forEach(each -> large.route(each, each.clientInfo));
         assertThat(ofMain).extracting(each -> each.state).containsOnly("main");
     }
 
@@ -245,7 +245,7 @@ class ConnectionRouterTest {
                                         .toArray(Keyspace[]::new));
                 case 1, 2 -> running(1 + random.nextInt(6), "");
                 case 3 -> keyspaces.running.remove(1L + random.nextInt(6));
-                case 4 -> open.stream().findAny().ifPresent(router::giveUp);
+                case 4 -> open.stream().findAny().ifPresent(router::waitTimedOut);
                 case 5 -> {
                     router.review(_ -> true);
                     open.removeIf(each -> each.state.equals("cut"));
@@ -254,16 +254,16 @@ class ConnectionRouterTest {
                 }
                 case 6 -> {
                     if (!open.isEmpty()) {
-                        router.left(open.remove(random.nextInt(open.size())));
+                        router.remove(open.remove(random.nextInt(open.size())));
                     }
                 }
                 default -> open.add(connect(random.nextInt(4), names.get(random.nextInt(4))));
             }
         }
         assertThat(served).isPositive();
-        open.forEach(router::left);
+        open.forEach(router::remove);
         for (long id = 1; id <= 6; id++) {
-            assertThat(router.connections(id)).isZero();
+            assertThat(router.connectionCount(id)).isZero();
         }
     }
 
@@ -273,7 +273,7 @@ class ConnectionRouterTest {
         if (client.state.equals("main")) {
             assertThat(choice).isEqualTo(RoutingDecision.MAIN);
         } else if (client.replica != null) {
-            Keyspace keyspace = ((RoutingDecision.To) choice).keyspace();
+            Keyspace keyspace = ((RoutingDecision.ToKeyspace) choice).keyspace();
             assertThat(keyspace.state()).isEqualTo(ACTIVE);
             assertThat(client.replica).isSameAs(keyspaces.replica(keyspace.clusterId()));
         }

@@ -46,12 +46,12 @@ class EarlyPortsIT {
                 ClientPath shop = new ClientPath(port, "shop.db.test", authority, client);
                 ClientPath stranger = new ClientPath(port, "typo.db.test", authority, client);
                 ClientPath main = new ClientPath(port, "", authority, client)) {
-            frontend.settled().toCompletableFuture().join();
+            frontend.requestReview().toCompletableFuture().join();
             FutureTask<ClientPath.Page> early = new FutureTask<>(() -> main.get("/version"));
             Thread.startVirtualThread(early);
 
             keyspaces.running.put(1L, FakeKeyspaces.replica(1, member.running()));
-            frontend.settled().toCompletableFuture().join();
+            frontend.requestReview().toCompletableFuture().join();
             assertThat(shop.get("/version").status()).isEqualTo(200);
             assertThat(stranger.get("/version").status()).isEqualTo(403);
             assertThat(early.isDone()).isFalse();

@@ -78,10 +78,10 @@ final class FakeKeyspaces implements LocalKeyspaces {
                                     case "clusterId" -> clusterId;
                                     case "isAnnounced" -> true;
                                     case "refusesAsLearner" -> isLearner.getAsBoolean();
-                                    case "end" -> null;
+                                    case "stopReason" -> null;
                                     case "hasDamagedPage" -> false;
                                     case "services" -> services.get();
-                                    case "addedCalls" -> Map.of();
+                                    case "extensionCalls" -> Map.of();
                                     case "watchdog" -> (DiskWatchdog) () -> null;
                                     case "equals" -> self == arguments[0];
                                     case "hashCode" -> System.identityHashCode(self);
@@ -135,7 +135,7 @@ final class FakeKeyspaces implements LocalKeyspaces {
     }
 
     @Override
-    public @Nullable String trouble(long clusterId) {
+    public @Nullable String whyNotServing(long clusterId) {
         return troubles.get(clusterId);
     }
 

@@ -43,7 +43,7 @@ class OwnPortsTest {
                     unix://socket,http://[::1]:1           | http://[::1]:7
                     """)
     void listensOnTheHostsOfTheClientUrls(String clientUrls, String expected) {
-        assertThat(ports(clientUrls).follow(Set.of(7))).isTrue();
+        assertThat(ports(clientUrls).openExactly(Set.of(7))).isTrue();
         assertThat(String.join(",", open)).isEqualTo(expected);
     }
 
@@ -51,15 +51,15 @@ class OwnPortsTest {
     void takenPortIsReportedOnceAndTriedAgain() {
         OwnPorts ports = ports("http://127.0.0.1:1");
         takenPort = 7;
-        assertThat(ports.follow(Set.of(7, 8))).isFalse();
-        assertThat(ports.follow(Set.of(7, 8))).isFalse();
-        assertThat(ports.trouble(7)).isEqualTo("address already in use");
+        assertThat(ports.openExactly(Set.of(7, 8))).isFalse();
+        assertThat(ports.openExactly(Set.of(7, 8))).isFalse();
+        assertThat(ports.whyNotOpen(7)).isEqualTo("address already in use");
         assertThat(log.text()).containsOnlyOnce("cannot open the port");
         assertThat(open).containsExactly("http://127.0.0.1:8");
 
         takenPort = 0;
-        assertThat(ports.follow(Set.of(7))).isTrue();
-        assertThat(ports.trouble(7)).isNull();
+        assertThat(ports.openExactly(Set.of(7))).isTrue();
+        assertThat(ports.whyNotOpen(7)).isNull();
         assertThat(open).containsExactly("http://127.0.0.1:7");
     }
 }

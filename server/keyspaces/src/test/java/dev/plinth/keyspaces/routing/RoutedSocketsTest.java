@@ -67,7 +67,7 @@ class RoutedSocketsTest {
                                 getClass().getClassLoader(),
                                 new Class<?>[] {ClientPorts.class},
                                 (_, method, _) ->
-                                        method.getName().equals("mainServed")
+                                        method.getName().equals("mainServicesReady")
                                                 ? CompletableFuture.completedFuture(null)
                                                 : services);
         keyspaces.running.put(1L, replica(1));
@@ -102,12 +102,12 @@ class RoutedSocketsTest {
         EmbeddedChannel socket =
                 new EmbeddedChannel(listener, DefaultChannelId.newInstance(), true, false);
         sockets.add(socket);
-        routedSockets.router(MAIN).accepted(socket);
+        routedSockets.listenerRouter(MAIN).accepted(socket);
         return socket;
     }
 
     private void route(EmbeddedChannel socket, int port) {
-        Router router = routedSockets.router(port);
+        Router router = routedSockets.listenerRouter(port);
         router.route(socket, to -> Objects.requireNonNull(to.http()).serve(socket.pipeline()));
     }
 
@@ -154,7 +154,7 @@ class RoutedSocketsTest {
         keyspaces.starting.add(1L);
         EmbeddedChannel socket = accept();
         List<Destination> chosen = new ArrayList<>();
-        routedSockets.router(1).route(socket, chosen::add);
+        routedSockets.listenerRouter(1).route(socket, chosen::add);
         for (int i = 0; i < 3; i++) {
             socket.advanceTimeBy(2, TimeUnit.SECONDS);
             socket.runScheduledPendingTasks();

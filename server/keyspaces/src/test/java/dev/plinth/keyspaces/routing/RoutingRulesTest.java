@@ -41,7 +41,7 @@ class RoutingRulesTest {
             RoutingRules rules, int port, String serverName, String clientName) {
         return switch (rules.choose(new ClientInfo(port, serverName, clientName, false))) {
             case RoutingDecision.Main _ -> "main";
-            case RoutingDecision.To(Keyspace keyspace) ->
+            case RoutingDecision.ToKeyspace(Keyspace keyspace) ->
                     keyspace.name() + " " + keyspace.clusterId();
             case RoutingDecision.Refused(Refusal why) -> why.label();
         };

@@ -134,19 +134,19 @@ class FairPoolTest {
     @Test
     void crowdGetsAnotherThreadOnlyForAnEndlessTask() throws Exception {
         FairPool pool = pool(100);
-        for (int i = 0; i <= FairPool.CROWD; i++) {
+        for (int i = 0; i <= FairPool.CROWDED_SHARES_MIN; i++) {
             share(pool, 1).execute(blocking("-"));
         }
         nowNanos.addAndGet(STUCK_NANOS);
         share(pool, 1).execute(blocking("-"));
-        assertThat(pool.running()).isOne();
-        nowNanos.addAndGet(FairPool.ENDLESS_NANOS);
+        assertThat(pool.runningCount()).isOne();
+        nowNanos.addAndGet(FairPool.LONG_TASK_NANOS);
         assertThat(next(2)).isEqualTo("--");
-        assertThat(pool.running()).isEqualTo(2);
+        assertThat(pool.runningCount()).isEqualTo(2);
 
-        gate.release(FairPool.CROWD + 2);
-        var _ = next(FairPool.CROWD);
-        nowNanos.addAndGet(FairPool.CROWD_NANOS);
+        gate.release(FairPool.CROWDED_SHARES_MIN + 2);
+        var _ = next(FairPool.CROWDED_SHARES_MIN);
+        nowNanos.addAndGet(FairPool.CROWDED_PERIOD_NANOS);
         share(pool, 1).execute(blocking("1"));
         assertThat(next(1)).isEqualTo("1");
         share(pool, 1).execute(blocking("2"));
@@ -161,25 +161,25 @@ class FairPoolTest {
         flood.execute(blocking("f"));
         nowNanos.addAndGet(STUCK_NANOS);
         flood.execute(blocking("f"));
-        for (int i = 0; i < FairPool.CROWD; i++) {
+        for (int i = 0; i < FairPool.CROWDED_SHARES_MIN; i++) {
             share(pool, 1).execute(blocking("-"));
         }
-        assertThat(pool.running()).isEqualTo(2);
+        assertThat(pool.runningCount()).isEqualTo(2);
 
         nowNanos.addAndGet(STUCK_NANOS);
         share(pool, 1).execute(blocking("-"));
-        assertThat(pool.running()).isEqualTo(3);
+        assertThat(pool.runningCount()).isEqualTo(3);
     }
 
     @Test
     void crowdMakesNoPoolGrowSooner() {
-        FairPool pool = pool(new FairPool.Limits(1, 100, 2 * FairPool.ENDLESS_NANOS, false));
-        for (int i = 0; i <= FairPool.CROWD; i++) {
+        FairPool pool = pool(new FairPool.Limits(1, 100, 2 * FairPool.LONG_TASK_NANOS, false));
+        for (int i = 0; i <= FairPool.CROWDED_SHARES_MIN; i++) {
             share(pool, 1).execute(blocking("-"));
         }
-        nowNanos.addAndGet(FairPool.ENDLESS_NANOS);
+        nowNanos.addAndGet(FairPool.LONG_TASK_NANOS);
         share(pool, 1).execute(blocking("-"));
-        assertThat(pool.running()).isOne();
+        assertThat(pool.runningCount()).isOne();
     }
 
     @Test
@@ -221,8 +221,8 @@ class FairPoolTest {
             FairPool.Share share = share(pool, 2);
             share.execute(blocking("first"));
             share.execute(blocking("second"));
-            assertThat(pool.running()).isEqualTo(running);
-            nowNanos.addAndGet(FairPool.ENDLESS_NANOS);
+            assertThat(pool.runningCount()).isEqualTo(running);
+            nowNanos.addAndGet(FairPool.LONG_TASK_NANOS);
             assertThat(next(1)).isEqualTo("first");
         }
     }

@@ -33,7 +33,7 @@ class PooledAgentTest implements AgentRunner {
             };
 
     @Override
-    public Driver drive(Agent agent, Work work) {
+    public Driver newDriver(Agent agent, Work work) {
         return new PooledAgent(
                 agent, this, Runnable::run, Runnable::run, alarms, budget, TestClock.STOPPED);
     }
@@ -72,7 +72,7 @@ class PooledAgentTest implements AgentRunner {
                         return mayBeLate;
                     }
                 };
-        Driver driver = drive(agent, Work.COMMIT);
+        Driver driver = newDriver(agent, Work.COMMIT);
         driver.start();
         return driver;
     }

@@ -60,7 +60,7 @@ class SharedThreadsTest {
     private AgentRunner.Driver start(MemberThreads owner, long pauseNanos, IntSupplier turn) {
         AgentRunner.Driver driver =
                 owner.agents()
-                        .drive(
+                        .newDriver(
                                 new AgentAdapter(
                                         "agent", _ -> turn.getAsInt(), clock, () -> pauseNanos),
                                 AgentRunner.Work.APPLY);
@@ -114,7 +114,8 @@ class SharedThreadsTest {
                         return true;
                     }
                 };
-        try (AgentRunner.Driver driver = replica.agents().drive(agent, AgentRunner.Work.APPLY)) {
+        try (AgentRunner.Driver driver =
+                replica.agents().newDriver(agent, AgentRunner.Work.APPLY)) {
             driver.start();
             assertThat(turn.get()).isEqualTo(Math.min(19, ownNice() + 5));
         }

@@ -7,6 +7,6 @@ import io.grpc.MethodDescriptor;
  * A gRPC call that a benchmark makes and times: its method and its request.
  *
  * @param method comes from {@link SkippedResponses}, so its responses are not decoded
- * @param kind number of the report's section that the call belongs to, from 0
+ * @param kind the index of the report section in which this call is counted
  */
 record BenchCall<Q>(MethodDescriptor<Q, Boolean> method, Q request, int kind) {}

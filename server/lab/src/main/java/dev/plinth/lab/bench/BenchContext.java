@@ -23,14 +23,14 @@ record BenchContext(
         Path directory,
         int processors) {
     @FunctionalInterface
-    interface Work {
+    interface SessionTask {
         void run(BenchSession session)
                 throws ToolFailure, CallFailure, IOException, InterruptedException;
     }
 
     /** Connects to the servers, runs the benchmark and writes the reports. */
-    void measure(ParsedFlags flags, Work work) throws ToolFailure {
-        guard(() -> {
+    void measure(ParsedFlags flags, SessionTask work) throws ToolFailure {
+        runOrFail(() -> {
             try (BenchSession session = BenchSession.open(this, flags)) {
                 work.run(session);
                 session.report().writeFiles();
@@ -38,19 +38,16 @@ record BenchContext(
         });
     }
 
-    /**
-     * The work of a command that may throw the same exceptions as {@link Work}, but gets no
-     * session.
-     */
+    /** The work of a command that needs no {@link BenchSession}. */
     @FunctionalInterface
-    interface Step {
+    interface Task {
         void run() throws ToolFailure, CallFailure, IOException, InterruptedException;
     }
 
-    /** Runs a step. If it fails, the command prints the reason and exits with code 1. */
-    static void guard(Step step) throws ToolFailure {
+    /** Runs a task. If it fails, the command prints the reason and exits with code 1. */
+    static void runOrFail(Task task) throws ToolFailure {
         try {
-            step.run();
+            task.run();
         } catch (CallFailure | IOException e) {
             throw ToolFailure.of(e);
         } catch (InterruptedException e) {

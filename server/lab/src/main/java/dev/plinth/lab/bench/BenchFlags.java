@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The flags that the commands of {@code plinth bench} inherit, such as {@code --endpoints} and
- * {@code --clients}. Most are those of etcd's benchmark tool. The comparisons, which start their
- * own servers, do not have them.
+ * {@code --clients}. Most are those of etcd's benchmark tool. The commands that start their own
+ * servers do not inherit them.
  */
 final class BenchFlags {
     private static final long DIAL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -77,17 +77,17 @@ final class BenchFlags {
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
-        boolean probesIdle = false;
-        int defaultSize = 0; // The client sets no limit of its own on the size of messages.
+        boolean pingsIdleConnections = false;
+        int noSizeLimit = 0; // The client sets no limit of its own on the size of messages.
         String noToken = "";
         return new ClientSettings(
                 flags.texts("endpoints"),
                 dialTimeoutNanos(flags),
                 KEEP_ALIVE_NANOS,
                 KEEP_ALIVE_NANOS,
-                probesIdle,
-                defaultSize,
-                defaultSize,
+                pingsIdleConnections,
+                noSizeLimit,
+                noSizeLimit,
                 isEncrypted
                         ? TlsFlags.files(
                                 certificate, key, authorities, /* skipsVerification= */ false)
@@ -107,7 +107,7 @@ final class BenchFlags {
      *
      * @throws ToolFailure if it is below the minimum or does not fit into an int
      */
-    static int count(ParsedFlags flags, String name, int minimum) throws ToolFailure {
+    static int intAtLeast(ParsedFlags flags, String name, int minimum) throws ToolFailure {
         long value = flags.number(name);
         if (value < minimum || value > Integer.MAX_VALUE) {
             throw ToolFailure.error(

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 final class BenchReport {
     private final BenchContext context;
     private final ParsedFlags flags;
-    private final ReportText text;
+    private final ReportText formatter;
     private final List<Section> sections = new ArrayList<>();
 
     BenchReport(BenchContext context, ParsedFlags flags) {
@@ -23,7 +23,7 @@ final class BenchReport {
         Clock clock = context.clock();
         long epochOffset =
                 TimeUnit.MILLISECONDS.toNanos(clock.wallMillis()) - clock.monotonicNanos();
-        this.text = new ReportText(flags.isOn("precise"), flags.isOn("sample"), epochOffset);
+        this.formatter = new ReportText(flags.isOn("precise"), flags.isOn("sample"), epochOffset);
     }
 
     /** Prints text that is not part of a section. */
@@ -38,7 +38,7 @@ final class BenchReport {
      */
     void add(String heading, Section section) {
         sections.add(section);
-        print(heading + text.of(section));
+        print(heading + formatter.format(section));
         context.console().flush();
     }
 

@@ -23,7 +23,7 @@ final class BenchSession implements AutoCloseable {
     private final ParsedFlags flags;
     private final ClientSettings settings;
     private final Connections connections;
-    private final int clients;
+    private final int clientCount;
     private final BenchReport report;
 
     private BenchSession(
@@ -31,20 +31,20 @@ final class BenchSession implements AutoCloseable {
             ParsedFlags flags,
             ClientSettings settings,
             Connections connections,
-            int clients) {
+            int clientCount) {
         this.context = context;
         this.flags = flags;
         this.settings = settings;
         this.connections = connections;
-        this.clients = clients;
+        this.clientCount = clientCount;
         this.report = new BenchReport(context, flags);
     }
 
     static BenchSession open(BenchContext context, ParsedFlags flags)
             throws ToolFailure, CallFailure {
-        int clients = BenchFlags.count(flags, "clients", /* minimum= */ 1);
-        int connectionCount = BenchFlags.count(flags, "conns", /* minimum= */ 1);
-        int threads = BenchFlags.count(flags, "threads", /* minimum= */ 0);
+        int clients = BenchFlags.intAtLeast(flags, "clients", /* minimum= */ 1);
+        int connectionCount = BenchFlags.intAtLeast(flags, "conns", /* minimum= */ 1);
+        int threads = BenchFlags.intAtLeast(flags, "threads", /* minimum= */ 0);
         if (flags.isOn("open-loop") && (!hasRate(flags) || flags.number("rate") == 0)) {
             throw ToolFailure.error("--open-loop needs a command with --rate above 0");
         }
@@ -65,7 +65,7 @@ final class BenchSession implements AutoCloseable {
     }
 
     private static boolean hasRate(ParsedFlags flags) {
-        return flags.command().takes("rate");
+        return flags.command().hasFlag("rate");
     }
 
     /** Opens the connections in advance, so that no measured call has to. */
@@ -103,8 +103,8 @@ final class BenchSession implements AutoCloseable {
         return settings;
     }
 
-    int clients() {
-        return clients;
+    int clientCount() {
+        return clientCount;
     }
 
     /** Creates the object that waits for a run and shows its progress. */
@@ -114,16 +114,16 @@ final class BenchSession implements AutoCloseable {
 
     /** The pace according to {@code --rate} and {@code --open-loop}, starting now. */
     LoadPace pace() throws ToolFailure {
-        int rate = BenchFlags.count(flags, "rate", /* minimum= */ 0);
+        int rate = BenchFlags.intAtLeast(flags, "rate", /* minimum= */ 0);
         long now = clock().monotonicNanos();
         return flags.isOn("open-loop") ? LoadPace.steady(rate, now) : LoadPace.limited(rate, now);
     }
 
     /** Starts all clients, which together make {@code total} calls. It does not wait for them. */
     LoadRun start(long total, LoadPace pace, GrpcCaller.Requests requests) {
-        LoadRun run = new LoadRun(clock(), pace, clients, total);
+        LoadRun run = new LoadRun(clock(), pace, clientCount, total);
         SplittableRandom seeds = new SplittableRandom(1); // Each run draws the same keys.
-        for (int i = 0; i < clients; i++) {
+        for (int i = 0; i < clientCount; i++) {
             new GrpcCaller(run, i, connections.connection(i), requests, seeds.split()).start();
         }
         return run;
@@ -132,7 +132,7 @@ final class BenchSession implements AutoCloseable {
     /** Makes {@code --total} calls of one kind and prints their report. */
     void measure(String name, GrpcCaller.Requests requests)
             throws ToolFailure, InterruptedException {
-        int total = BenchFlags.count(flags, "total", /* minimum= */ 1);
+        int total = BenchFlags.intAtLeast(flags, "total", /* minimum= */ 1);
         report.add(
                 /* heading= */ "",
                 new Section(name, start(total, pace(), requests).await(progress())));
@@ -144,8 +144,8 @@ final class BenchSession implements AutoCloseable {
      */
     void measureBlocking(String name, LoadRun.BlockingCall call)
             throws ToolFailure, InterruptedException {
-        int total = BenchFlags.count(flags, "total", /* minimum= */ 1);
-        LoadRun run = new LoadRun(clock(), pace(), clients, total).startBlocking(call);
+        int total = BenchFlags.intAtLeast(flags, "total", /* minimum= */ 1);
+        LoadRun run = new LoadRun(clock(), pace(), clientCount, total).startBlocking(call);
         report.add(/* heading= */ "", new Section(name, run.await(progress())));
     }
 

@@ -6,7 +6,7 @@ import dev.plinth.cli.CompletionCommand;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.HelpCommand;
 import dev.plinth.cli.ManualCommand;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.lab.compare.PeerCommands;
 import dev.plinth.lab.keyspaces.KeyspacesCommand;
 import dev.plinth.lab.restarts.RestartsCommand;
@@ -34,7 +34,7 @@ public final class BenchTool {
                         Path.of(""),
                         Runtime.getRuntime().availableProcessors());
         // An orderly shutdown would wait for the threads of connections.
-        Runtime.getRuntime().halt(run(context, ProcessWords.of(words)));
+        Runtime.getRuntime().halt(run(context, RawProcessInput.arguments(words)));
     }
 
     static int run(BenchContext context, List<String> words) {
@@ -50,17 +50,17 @@ public final class BenchTool {
                 new Command(
                                 "benchmark",
                                 "A low-level benchmark tool for servers that speak etcd's protocol.")
-                        .inheritedFlags(BenchFlags.ALL);
+                        .inheritableFlags(BenchFlags.ALL);
         root.add(
                 new PutCommand(context).command(),
                 new RangeCommand(context).command(),
-                txn.put(),
-                txn.mixed(),
+                txn.putCommand(),
+                txn.mixedCommand(),
                 new LeaseCommand(context).command(),
                 new StmCommand(context).command(),
-                watches.watch(),
-                watches.latency(),
-                watches.get(),
+                watches.watchCommand(),
+                watches.latencyCommand(),
+                watches.watchGetCommand(),
                 new StoreCommand(context, new LinuxDisk()).command());
         return root.add(PeerCommands.of(console))
                 .add(KeyspacesCommand.command(console))

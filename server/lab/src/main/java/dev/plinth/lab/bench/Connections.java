@@ -16,10 +16,10 @@ final class Connections implements AutoCloseable {
     /**
      * A connection, and the thread that serves it.
      *
-     * @param thread number of the thread that serves it
+     * @param threadIndex number of the thread that serves it
      * @param loop the event loop that runs on that thread
      */
-    record Connection(int thread, EventLoop loop, EtcdClient client) {}
+    record Connection(int threadIndex, EventLoop loop, EtcdClient client) {}
 
     private final List<EventLoops> loops = new ArrayList<>();
     private final List<Connection> connections = new ArrayList<>();
@@ -59,8 +59,8 @@ final class Connections implements AutoCloseable {
     }
 
     /** The connection of a client. Clients share the connections evenly. */
-    Connection connection(int client) {
-        return connections.get(client % connections.size());
+    Connection connection(int clientIndex) {
+        return connections.get(clientIndex % connections.size());
     }
 
     @Override

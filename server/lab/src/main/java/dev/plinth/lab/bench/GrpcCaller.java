@@ -35,7 +35,7 @@ final class GrpcCaller extends LoadRun.Client {
             RandomGenerator random) {
         super(run, connection.loop());
         this.index = index;
-        this.channel = connection.client().direct();
+        this.channel = connection.client().channelWithToken();
         this.requests = requests;
         this.random = random;
     }
@@ -47,7 +47,8 @@ final class GrpcCaller extends LoadRun.Client {
 
     private <Q> void send(BenchCall<Q> call) {
         // The time for building the request does not count as latency.
-        restartLatency();
+        restartLatencyTimer();
+        // Only the arrival of the response matters, so the Boolean that stands for it is ignored.
         ClientCall<Q, Boolean> started = channel.newCall(call.method(), CallOptions.DEFAULT);
         started.start(
                 new ClientCall.Listener<>() {

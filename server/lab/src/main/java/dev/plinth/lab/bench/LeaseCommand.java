@@ -33,7 +33,7 @@ record LeaseCommand(BenchContext context) {
             throws ToolFailure, CallFailure, InterruptedException {
         LeaseGrantRequest grant = LeaseGrantRequest.newBuilder().setTTL(TTL_SECONDS).build();
         List<BenchCall<LeaseKeepAliveRequest>> renewals = new ArrayList<>();
-        for (int i = 0; i < session.clients(); i++) {
+        for (int i = 0; i < session.clientCount(); i++) {
             long lease =
                     session.client()
                             .call(LeaseGrpc.getLeaseGrantMethod(), grant, /* deadline= */ null)

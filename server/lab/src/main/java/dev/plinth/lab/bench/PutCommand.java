@@ -50,29 +50,29 @@ record PutCommand(BenchContext context) {
                 .does(flags -> context.measure(flags, this::run));
     }
 
-    static BenchCall<PutRequest> put(ByteString key, ByteString value) {
+    static BenchCall<PutRequest> putCall(ByteString key, ByteString value) {
         return new BenchCall<>(
                 PUT, PutRequest.newBuilder().setKey(key).setValue(value).build(), /* kind= */ 0);
     }
 
     private void run(BenchSession session) throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
-        int keySpace = BenchFlags.count(flags, "key-space-size", /* minimum= */ 1);
-        int keyBytes = BenchFlags.count(flags, "key-size", /* minimum= */ 1);
+        int keyCount = BenchFlags.intAtLeast(flags, "key-space-size", /* minimum= */ 1);
+        int keyBytes = BenchFlags.intAtLeast(flags, "key-size", /* minimum= */ 1);
         boolean isSequential = flags.isOn("sequential-keys");
         ByteString value =
-                Keys.random(
-                        BenchFlags.count(flags, "val-size", /* minimum= */ 0),
+                KeysAndValues.randomValue(
+                        BenchFlags.intAtLeast(flags, "val-size", /* minimum= */ 0),
                         new SplittableRandom());
 
         long interval = flags.nanos("compact-interval");
         try (ScheduledExecutorService timer =
                 Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory())) {
             if (interval > 0) {
-                long delta = flags.number("compact-index-delta");
+                long revisionsToKeep = flags.number("compact-index-delta");
                 var _ =
                         timer.scheduleAtFixedRate(
-                                () -> compact(session.client(), delta),
+                                () -> compact(session.client(), revisionsToKeep),
                                 interval,
                                 interval,
                                 TimeUnit.NANOSECONDS);
@@ -80,8 +80,8 @@ record PutCommand(BenchContext context) {
             session.measure(
                     "put",
                     (_, number, random) -> {
-                        long key = isSequential ? number % keySpace : random.nextInt(keySpace);
-                        return put(Keys.key(key, keyBytes), value);
+                        long key = isSequential ? number % keyCount : random.nextInt(keyCount);
+                        return putCall(KeysAndValues.key(key, keyBytes), value);
                     });
             timer.shutdownNow(); // Otherwise, close would wait for a running compaction.
         }
@@ -90,7 +90,7 @@ record PutCommand(BenchContext context) {
         }
     }
 
-    private void compact(EtcdClient client, long delta) {
+    private void compact(EtcdClient client, long revisionsToKeep) {
         try {
             // Every response contains the store's revision, whatever the key.
             long revision =
@@ -102,10 +102,12 @@ record PutCommand(BenchContext context) {
                                     /* deadline= */ null)
                             .getHeader()
                             .getRevision();
-            if (revision > delta) {
+            if (revision > revisionsToKeep) {
                 client.call(
                         KVGrpc.getCompactMethod(),
-                        CompactionRequest.newBuilder().setRevision(revision - delta).build(),
+                        CompactionRequest.newBuilder()
+                                .setRevision(revision - revisionsToKeep)
+                                .build(),
                         /* deadline= */ null);
             }
         } catch (CallFailure e) {

@@ -30,7 +30,7 @@ record RangeCommand(BenchContext context) {
                         Flag.unsigned(
                                 "rate", 0, "Maximum range requests per second (0 is no limit)"),
                         Flag.number("total", 10_000, "Total number of range requests"),
-                        consistency(),
+                        consistencyFlag(),
                         Flag.number(
                                 "limit",
                                 0,
@@ -46,12 +46,12 @@ record RangeCommand(BenchContext context) {
                 .does(flags -> context.measure(flags, this::run));
     }
 
-    static Flag consistency() {
+    static Flag consistencyFlag() {
         return Flag.text("consistency", "l", "Linearizable(l) or Serializable(s)");
     }
 
     /** Prints which consistency the user chose, and returns whether it is serializable. */
-    static boolean isSerializable(BenchSession session) throws ToolFailure {
+    static boolean printConsistencyAndIsSerializable(BenchSession session) throws ToolFailure {
         return switch (session.flags().text("consistency")) {
             case "l" -> {
                 session.report().print("bench with linearizable range\n");
@@ -75,7 +75,8 @@ record RangeCommand(BenchContext context) {
         if (flags.isOn("stream") && flags.isOn("paginate")) {
             throw ToolFailure.error("--stream and --paginate cannot be combined");
         }
-        RangeRequest request = request(flags, arguments, isSerializable(session));
+        RangeRequest request =
+                request(flags, arguments, printConsistencyAndIsSerializable(session));
 
         if (flags.isOn("paginate")) {
             session.measureBlocking(
@@ -96,7 +97,7 @@ record RangeCommand(BenchContext context) {
                 RangeRequest.newBuilder()
                         .setKey(key)
                         .setSerializable(isSerializable)
-                        .setLimit(BenchFlags.count(flags, "limit", /* minimum= */ 0))
+                        .setLimit(BenchFlags.intAtLeast(flags, "limit", /* minimum= */ 0))
                         .setCountOnly(flags.isOn("count-only"))
                         .setKeysOnly(flags.isOn("keys-only"));
         if (arguments.size() == 2) {

@@ -24,30 +24,38 @@ record ReportFiles(String command, List<Section> sections) {
         StringBuilder csv = new StringBuilder("section,figure,value,unit\n");
         for (Section section : sections) {
             Latencies latencies = section.latencies();
-            line(csv, section, "total", section.elapsedNanos() / 1e9, "s");
-            line(csv, section, "calls", (double) latencies.count(), "");
-            line(csv, section, "rate", section.perSecond(), "1/s");
-            line(csv, section, "fastest", latencies.fastestNanos() / NANOS_PER_MILLI, "ms");
-            line(csv, section, "average", latencies.meanNanos() / NANOS_PER_MILLI, "ms");
-            line(csv, section, "stddev", latencies.deviationNanos() / NANOS_PER_MILLI, "ms");
+            appendCsvLine(csv, section, "total", section.elapsedNanos() / 1e9, "s");
+            appendCsvLine(csv, section, "calls", (double) latencies.count(), "");
+            appendCsvLine(csv, section, "rate", section.perSecond(), "1/s");
+            appendCsvLine(
+                    csv, section, "fastest", latencies.fastestNanos() / NANOS_PER_MILLI, "ms");
+            appendCsvLine(csv, section, "average", latencies.meanNanos() / NANOS_PER_MILLI, "ms");
+            appendCsvLine(
+                    csv, section, "stddev", latencies.deviationNanos() / NANOS_PER_MILLI, "ms");
             for (double percent : PERCENTS) {
-                String figure = "p" + ReportText.shortest(percent);
-                line(csv, section, figure, latencies.nanosAt(percent) / NANOS_PER_MILLI, "ms");
+                String figure = "p" + ReportText.withFewestDigits(percent);
+                appendCsvLine(
+                        csv,
+                        section,
+                        figure,
+                        latencies.percentileNanos(percent) / NANOS_PER_MILLI,
+                        "ms");
             }
             latencies
                     .errors()
-                    .forEach((error, count) -> line(csv, section, "error: " + error, count, ""));
+                    .forEach((error, count) ->
+                            appendCsvLine(csv, section, "error: " + error, count, ""));
         }
         Files.writeString(file, csv);
     }
 
-    private static void line(
+    private static void appendCsvLine(
             StringBuilder csv, Section section, String figure, double value, String unit) {
         csv.append(section.name())
                 .append(',')
                 .append(quoted(figure))
                 .append(',')
-                .append(ReportText.shortest(value))
+                .append(ReportText.withFewestDigits(value))
                 .append(',')
                 .append(unit)
                 .append('\n');
@@ -75,7 +83,7 @@ record ReportFiles(String command, List<Section> sections) {
                         Instant.ofEpochMilli(wallMillis).truncatedTo(ChronoUnit.SECONDS));
         StringBuilder items = new StringBuilder();
         for (Section section : sections) {
-            items.append(items.isEmpty() ? "" : ",").append(item(section));
+            items.append(items.isEmpty() ? "" : ",").append(perfdashItem(section));
         }
         Files.createDirectories(folder);
         Files.writeString(
@@ -90,7 +98,7 @@ record ReportFiles(String command, List<Section> sections) {
                         .formatted(items));
     }
 
-    private String item(Section section) {
+    private String perfdashItem(Section section) {
         Latencies latencies = section.latencies();
         return """
 
@@ -107,15 +115,16 @@ record ReportFiles(String command, List<Section> sections) {
             }\
         """
                 .formatted(
-                        millis(latencies, 50),
-                        millis(latencies, 90),
-                        millis(latencies, 99),
+                        percentileMillis(latencies, 50),
+                        percentileMillis(latencies, 90),
+                        percentileMillis(latencies, 99),
                         section.name().toUpperCase(Locale.ROOT));
     }
 
     /** Formats a percentile in milliseconds, with at most four decimals. */
-    private static String millis(Latencies latencies, double percent) {
-        return ReportText.shortest(
-                Math.round(latencies.nanosAt(percent) / NANOS_PER_MILLI * 10_000) / 10_000.0);
+    private static String percentileMillis(Latencies latencies, double percent) {
+        return ReportText.withFewestDigits(
+                Math.round(latencies.percentileNanos(percent) / NANOS_PER_MILLI * 10_000)
+                        / 10_000.0);
     }
 }

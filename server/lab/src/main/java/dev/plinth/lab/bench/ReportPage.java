@@ -4,7 +4,7 @@ import dev.plinth.report.HtmlPage;
 import dev.plinth.report.LineChart;
 import dev.plinth.report.Point;
 import dev.plinth.tools.load.Latencies;
-import dev.plinth.tools.load.SecondSeries;
+import dev.plinth.tools.load.PerSecondSeries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -29,32 +29,32 @@ record ReportPage(String command, List<Section> sections) {
     String html() {
         StringBuilder body = new StringBuilder();
         for (Section section : sections) {
-            append(body, section);
+            appendSection(body, section);
         }
         return HtmlPage.of(command, body.toString());
     }
 
-    private static void append(StringBuilder body, Section section) {
+    private static void appendSection(StringBuilder body, Section section) {
         Latencies latencies = section.latencies();
         body.append("<section>\n<h2>").append(HtmlPage.escape(section.name())).append("</h2>\n");
         body.append("<div class=\"tiles\">\n");
-        tile(body, "calls per second", "%,.0f", section.perSecond());
-        tile(body, "calls", "%,.0f", (double) latencies.count());
+        appendTile(body, "calls per second", "%,.0f", section.perSecond());
+        appendTile(body, "calls", "%,.0f", (double) latencies.count());
         for (double percent : TILE_PERCENTS) {
-            String label = "p" + ReportText.shortest(percent) + ", ms";
-            tile(body, label, "%.3f", latencies.nanosAt(percent) / NANOS_PER_MILLI);
+            String label = "p" + ReportText.withFewestDigits(percent) + ", ms";
+            appendTile(body, label, "%.3f", latencies.percentileNanos(percent) / NANOS_PER_MILLI);
         }
-        tile(body, "slowest, ms", "%.3f", latencies.slowestNanos() / NANOS_PER_MILLI);
+        appendTile(body, "slowest, ms", "%.3f", latencies.slowestNanos() / NANOS_PER_MILLI);
         body.append("</div>\n");
         if (latencies.count() > 0) {
             body.append(percentileChart(latencies));
-            body.append(chartsBySecond(latencies.seconds().all()));
+            body.append(chartsBySecond(latencies.perSecondSeries().all()));
         }
-        errors(body, latencies.errors());
+        appendErrors(body, latencies.errors());
         body.append("</section>\n");
     }
 
-    private static void tile(StringBuilder body, String label, String format, double value) {
+    private static void appendTile(StringBuilder body, String label, String format, double value) {
         body.append(HtmlPage.tile(String.format(Locale.ROOT, format, value), label));
     }
 
@@ -67,7 +67,7 @@ record ReportPage(String command, List<Section> sections) {
         for (int i = 0; i <= steps; i++) {
             double x = (double) i / DECADE_STEPS;
             double percent = Math.max(1e-6, 100 * (1 - Math.pow(10, -x))); // Must be above 0.
-            points.add(new Point(x, latencies.nanosAt(percent) / NANOS_PER_MILLI));
+            points.add(new Point(x, latencies.percentileNanos(percent) / NANOS_PER_MILLI));
         }
         List<LineChart.Mark> marks = new ArrayList<>();
         marks.add(new LineChart.Mark(0, "0%"));
@@ -79,10 +79,10 @@ record ReportPage(String command, List<Section> sections) {
         LineChart.Line line =
                 new LineChart.Line("this share of calls was faster", /* colour= */ 0, points);
         return LineChart.logarithmic(
-                "Latency by percentile, ms", marks, List.of(line), LineChart::number);
+                "Latency by percentile, ms", marks, List.of(line), LineChart::formatNumber);
     }
 
-    private static String chartsBySecond(SecondSeries.Second[] seconds) {
+    private static String chartsBySecond(PerSecondSeries.Second[] seconds) {
         if (seconds.length < 2) {
             return "";
         }
@@ -90,7 +90,7 @@ record ReportPage(String command, List<Section> sections) {
         List<Point> mean = new ArrayList<>();
         List<Point> longest = new ArrayList<>();
         for (int i = 0; i < seconds.length; i++) {
-            SecondSeries.Second second = seconds[i];
+            PerSecondSeries.Second second = seconds[i];
             rate.add(new Point(i, (double) second.count()));
             mean.add(new Point(i, second.mean() / NANOS_PER_MILLI));
             longest.add(new Point(i, second.longest() / NANOS_PER_MILLI));
@@ -113,7 +113,7 @@ record ReportPage(String command, List<Section> sections) {
                                 new LineChart.Line("slowest", /* colour= */ 1, longest)));
     }
 
-    private static void errors(StringBuilder body, Map<String, Integer> errors) {
+    private static void appendErrors(StringBuilder body, Map<String, Integer> errors) {
         if (errors.isEmpty()) {
             return;
         }

@@ -3,17 +3,17 @@ package dev.plinth.lab.bench;
 import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.text.GoDuration;
 import dev.plinth.tools.load.Latencies;
-import dev.plinth.tools.load.SecondSeries;
+import dev.plinth.tools.load.PerSecondSeries;
 import java.util.Locale;
 
 /**
  * Formats the report in the layout of etcd's benchmark tool.
  *
  * @param isPrecise whether to print all digits instead of four decimals
- * @param isSampled whether to list each second
- * @param epochOffsetNanos add this to the clock of the calls to get the time since 1970
+ * @param hasPerSecondTable whether to add a table with the figures of each second
+ * @param epochOffsetNanos added to a call's timestamp, this gives the time since 1970
  */
-record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
+record ReportText(boolean isPrecise, boolean hasPerSecondTable, long epochOffsetNanos) {
     private static final double NANOS_PER_SECOND = 1e9;
     private static final int BUCKETS = 10;
     private static final int BAR_CELLS = 40;
@@ -22,7 +22,7 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
     /** A number with a larger decimal exponent is printed in scientific notation, as in Go. */
     private static final int PLAIN_EXPONENT_MAX = 20;
 
-    String of(Section section) {
+    String format(Section section) {
         Latencies latencies = section.latencies();
         StringBuilder text = new StringBuilder();
         if (latencies.count() > 0) {
@@ -33,10 +33,10 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
             line(text, "Average", seconds(latencies.meanNanos() / NANOS_PER_SECOND) + ".");
             line(text, "Stddev", seconds(latencies.deviationNanos() / NANOS_PER_SECOND) + ".");
             line(text, "Requests/sec", number(section.perSecond()));
-            histogram(text, latencies);
-            distribution(text, latencies);
-            if (isSampled) {
-                sample(text, latencies.seconds());
+            appendHistogram(text, latencies);
+            appendDistribution(text, latencies);
+            if (hasPerSecondTable) {
+                appendPerSecondTable(text, latencies.perSecondSeries());
             }
         }
         if (!latencies.errors().isEmpty()) {
@@ -53,7 +53,7 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
         text.append("  ").append(label).append(":\t").append(value).append('\n');
     }
 
-    private void histogram(StringBuilder text, Latencies latencies) {
+    private void appendHistogram(StringBuilder text, Latencies latencies) {
         double[] limits = new double[BUCKETS + 1];
         long fastest = latencies.fastestNanos();
         double width = (latencies.slowestNanos() - fastest) / (double) BUCKETS;
@@ -61,10 +61,10 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
             limits[i] = fastest + width * i;
         }
         limits[BUCKETS] = (double) latencies.slowestNanos();
-        long[] counts = latencies.countsUpTo(limits);
-        long most = 1;
+        long[] counts = latencies.bucketCounts(limits);
+        long largestCount = 1;
         for (long count : counts) {
-            most = Math.max(most, count);
+            largestCount = Math.max(largestCount, count);
         }
         text.append("\nResponse time histogram:\n");
         for (int i = 0; i <= BUCKETS; i++) {
@@ -74,12 +74,12 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
                                     "  %s [%d]\t|",
                                     number(limits[i] / NANOS_PER_SECOND),
                                     counts[i]))
-                    .append("∎".repeat((int) (counts[i] * BAR_CELLS / most)))
+                    .append("∎".repeat((int) (counts[i] * BAR_CELLS / largestCount)))
                     .append('\n');
         }
     }
 
-    private void distribution(StringBuilder text, Latencies latencies) {
+    private void appendDistribution(StringBuilder text, Latencies latencies) {
         text.append("\nLatency distribution:\n");
         for (double percent : PERCENTS) {
             // Like in etcd's tool, there is no line if too few calls were made for a percentile.
@@ -91,16 +91,18 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
             if (nanos > 0) {
                 text.append(
                         "  %s%% in %s.\n"
-                                .formatted(shortest(percent), seconds(nanos / NANOS_PER_SECOND)));
+                                .formatted(
+                                        withFewestDigits(percent),
+                                        seconds(nanos / NANOS_PER_SECOND)));
             }
         }
     }
 
-    private void sample(StringBuilder text, SecondSeries series) {
+    private void appendPerSecondTable(StringBuilder text, PerSecondSeries series) {
         text.append("\nSample in one second (unix latency throughput):\n")
                 .append(
                         "UNIX-SECOND,MIN-LATENCY-MS,AVG-LATENCY-MS,MAX-LATENCY-MS,AVG-THROUGHPUT\n");
-        for (SecondSeries.Second second : series.all()) {
+        for (PerSecondSeries.Second second : series.all()) {
             text.append(second.number() + Math.floorDiv(epochOffsetNanos, (long) NANOS_PER_SECOND))
                     .append(',')
                     .append(GoDuration.format(second.shortest()))
@@ -119,11 +121,11 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
     }
 
     private String number(double value) {
-        return isPrecise ? shortest(value) : String.format(Locale.ROOT, "%4.4f", value);
+        return isPrecise ? withFewestDigits(value) : String.format(Locale.ROOT, "%4.4f", value);
     }
 
     /** Formats a number with as few digits as possible, like Go's {@code %g}. */
-    static String shortest(double value) {
-        return ExpositionFormat.shortest(value, PLAIN_EXPONENT_MAX);
+    static String withFewestDigits(double value) {
+        return ExpositionFormat.formatShortest(value, PLAIN_EXPONENT_MAX);
     }
 }

@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Waits until a benchmark's calls are finished, and shows a progress bar on a terminal. */
-record RunProgress(Console console) implements LoadRun.Progress {
+record RunProgress(Console console) implements LoadRun.ProgressDisplay {
     private static final long REDRAW_MILLIS = 100;
 
     @Override
@@ -18,7 +18,7 @@ record RunProgress(Console console) implements LoadRun.Progress {
             latch.await();
             return;
         }
-        try (WorkProgress bar = WorkProgress.counting(console, "bench")) {
+        try (WorkProgress bar = WorkProgress.ofItems(console, "bench")) {
             while (!latch.await(REDRAW_MILLIS, TimeUnit.MILLISECONDS)) {
                 bar.update(done.getAsLong(), total);
             }

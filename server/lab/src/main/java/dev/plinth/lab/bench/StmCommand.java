@@ -42,7 +42,7 @@ record StmCommand(BenchContext context) {
     private static final long DEFAULT_TTL = 0;
 
     /** An additional lock around each transaction. */
-    private enum Locker {
+    private enum LockMechanism {
         /** None: the transactions alone handle conflicts. */
         STM,
         /** A lock that clients build from keys and leases. */
@@ -66,38 +66,38 @@ record StmCommand(BenchContext context) {
     /**
      * What each transaction does.
      *
-     * @param keySpace number of keys to choose from
-     * @param keys how many of them a transaction reads
+     * @param totalKeys number of keys to choose from
+     * @param keysPerTxn how many of them a transaction reads
      * @param writes how many of those it also writes
      */
-    private record Load(int keySpace, int keys, int writes, int valueBytes) {
+    private record Load(int totalKeys, int keysPerTxn, int writes, int valueBytes) {
         static Load of(ParsedFlags flags) throws ToolFailure {
-            int keySpace = BenchFlags.count(flags, "keys", /* minimum= */ 1);
+            int totalKeys = BenchFlags.intAtLeast(flags, "keys", /* minimum= */ 1);
             long percent = flags.number("txn-wr-percent");
             if (percent < 0 || percent > PERCENT) {
                 throw ToolFailure.error(
                         "expected [0, 100] --txn-wr-percent, got (" + percent + ")");
             }
-            long keys = flags.number("keys-per-txn");
-            if (keys < 0 || keys > keySpace) {
+            long keysPerTxn = flags.number("keys-per-txn");
+            if (keysPerTxn < 0 || keysPerTxn > totalKeys) {
                 throw ToolFailure.error(
                         String.format(
                                 Locale.ROOT,
                                 "expected --keys-per-txn between 0 and %d, got (%d)",
-                                keySpace,
-                                keys));
+                                totalKeys,
+                                keysPerTxn));
             }
             return new Load(
-                    keySpace,
-                    (int) keys,
-                    (int) (keys * percent / PERCENT),
-                    BenchFlags.count(flags, "val-size", /* minimum= */ 0));
+                    totalKeys,
+                    (int) keysPerTxn,
+                    (int) (keysPerTxn * percent / PERCENT),
+                    BenchFlags.intAtLeast(flags, "val-size", /* minimum= */ 0));
         }
 
-        Set<Bytes> draw(RandomGenerator random) {
+        Set<Bytes> randomKeys(RandomGenerator random) {
             Set<Bytes> drawn = new HashSet<>();
-            while (drawn.size() < keys) {
-                drawn.add(bytes(Keys.key(random.nextInt(keySpace), KEY_BYTES)));
+            while (drawn.size() < keysPerTxn) {
+                drawn.add(bytes(KeysAndValues.key(random.nextInt(totalKeys), KEY_BYTES)));
             }
             return drawn;
         }
@@ -134,18 +134,18 @@ record StmCommand(BenchContext context) {
         ParsedFlags flags = session.flags();
         Load load = Load.of(flags);
         Isolation isolation = isolation(flags.text("isolation"));
-        Locker locker = locker(flags.text("stm-locker"));
+        LockMechanism locker = locker(flags.text("stm-locker"));
         List<LeaseSession> leases = new ArrayList<>();
         List<PlinthClient> connections = new ArrayList<>();
         try {
             List<String> endpoints = session.settings().endpoints();
-            for (int i = 0; i < BenchFlags.count(flags, "conns", /* minimum= */ 1); i++) {
+            for (int i = 0; i < BenchFlags.intAtLeast(flags, "conns", /* minimum= */ 1); i++) {
                 connections.add(connect(session.settings(), endpoints.get(i % endpoints.size())));
                 // Opens the connection in advance, so that no measured call has to.
                 var _ = connections.getLast().maintenance().status();
             }
             List<Guard> guards = new ArrayList<>();
-            for (int i = 0; i < session.clients(); i++) {
+            for (int i = 0; i < session.clientCount(); i++) {
                 guards.add(guard(locker, session.connections().connection(i).client(), leases));
             }
             session.measureBlocking(
@@ -210,11 +210,11 @@ record StmCommand(BenchContext context) {
         };
     }
 
-    private static Locker locker(String name) throws ToolFailure {
+    private static LockMechanism locker(String name) throws ToolFailure {
         return switch (name) {
-            case "stm" -> Locker.STM;
-            case "lock-client" -> Locker.LOCK_CLIENT;
-            case "lock-rpc" -> Locker.LOCK_RPC;
+            case "stm" -> LockMechanism.STM;
+            case "lock-client" -> LockMechanism.LOCK_CLIENT;
+            case "lock-rpc" -> LockMechanism.LOCK_RPC;
             default -> throw ToolFailure.error("unexpected stm locker \"" + name + "\"");
         };
     }
@@ -223,15 +223,15 @@ record StmCommand(BenchContext context) {
      * Creates a client's guard. If that needs a lease, adds the lease to {@code leases}, which the
      * caller closes.
      */
-    private static Guard guard(Locker locker, EtcdClient client, List<LeaseSession> leases)
+    private static Guard guard(LockMechanism locker, EtcdClient client, List<LeaseSession> leases)
             throws CallFailure {
-        if (locker == Locker.STM) {
+        if (locker == LockMechanism.STM) {
             // Neither locking nor unlocking does anything.
             return () -> () -> {};
         }
         LeaseSession lease = LeaseSession.begin(client, DEFAULT_TTL);
         leases.add(lease);
-        return locker == Locker.LOCK_CLIENT
+        return locker == LockMechanism.LOCK_CLIENT
                 ? () -> {
                     ContenderQueue<CallFailure> queue = QueueStore.queue(client, LOCK);
                     ContenderQueue.Entry entry = queue.enter(lease.lease(), ByteString.EMPTY);
@@ -254,14 +254,16 @@ record StmCommand(BenchContext context) {
 
     private static void transact(Stm stm, Load load) {
         RandomGenerator random = ThreadLocalRandom.current();
-        Set<Bytes> keys = load.draw(random);
+        Set<Bytes> keys = load.randomKeys(random);
         var _ =
                 stm.transact(transaction -> {
-                    int left = load.writes();
+                    int writesLeft = load.writes();
                     for (Bytes key : keys) {
                         var _ = transaction.get(key);
-                        if (left-- > 0) {
-                            transaction.put(key, bytes(Keys.random(load.valueBytes(), random)));
+                        if (writesLeft-- > 0) {
+                            transaction.put(
+                                    key,
+                                    bytes(KeysAndValues.randomValue(load.valueBytes(), random)));
                         }
                     }
                     return keys;

@@ -35,7 +35,7 @@ record StoreCommand(BenchContext context, Disk disk) {
         return new Command("mvcc", "Benchmark mvcc")
                 .describe(
                         "storage subcommand is a set of various benchmark tools for storage subsystem of etcd")
-                .inheritedFlags(
+                .inheritableFlags(
                         List.of(
                                 Flag.number(
                                         "batch-interval",
@@ -54,19 +54,19 @@ record StoreCommand(BenchContext context, Disk disk) {
                                                 "txn-ops",
                                                 1,
                                                 "a number of keys to put per transaction"))
-                                .does(flags -> BenchContext.guard(() -> run(flags))));
+                                .does(flags -> BenchContext.runOrFail(() -> run(flags))));
     }
 
     private void run(ParsedFlags flags) throws ToolFailure, IOException {
-        int total = BenchFlags.count(flags, "total", /* minimum= */ 1);
-        int operations =
-                flags.isOn("txn") ? BenchFlags.count(flags, "txn-ops", /* minimum= */ 1) : 1;
+        int total = BenchFlags.intAtLeast(flags, "total", /* minimum= */ 1);
+        int putsPerTxn =
+                flags.isOn("txn") ? BenchFlags.intAtLeast(flags, "txn-ops", /* minimum= */ 1) : 1;
         BackendOptions defaults = BackendOptions.DEFAULT;
         BackendOptions options =
                 new BackendOptions(
                         TimeUnit.MILLISECONDS.toNanos(
-                                BenchFlags.count(flags, "batch-interval", /* minimum= */ 1)),
-                        BenchFlags.count(flags, "batch-limit", /* minimum= */ 1),
+                                BenchFlags.intAtLeast(flags, "batch-interval", /* minimum= */ 1)),
+                        BenchFlags.intAtLeast(flags, "batch-limit", /* minimum= */ 1),
                         defaults.flushBytes(),
                         defaults.checkpointIntervalNanos(),
                         defaults.checkpointBytes());
@@ -81,7 +81,7 @@ record StoreCommand(BenchContext context, Disk disk) {
                                     backend,
                                     Lessor.recover(backend, LessorOptions.DEFAULT),
                                     StoreOptions.DEFAULT)) {
-                Section section = measurePuts(flags, backend, store, total, operations);
+                Section section = measurePuts(flags, backend, store, total, putsPerTxn);
                 BenchReport report = new BenchReport(context, flags);
                 report.add(/* heading= */ "", section);
                 report.writeFiles();
@@ -92,22 +92,22 @@ record StoreCommand(BenchContext context, Disk disk) {
     }
 
     private Section measurePuts(
-            ParsedFlags flags, Backend backend, KeyValueStore store, int total, int operations)
+            ParsedFlags flags, Backend backend, KeyValueStore store, int total, int putsPerTxn)
             throws ToolFailure {
-        int keyBytes = BenchFlags.count(flags, "key-size", /* minimum= */ 1);
-        int valueBytes = BenchFlags.count(flags, "value-size", /* minimum= */ 0);
+        int keyBytes = BenchFlags.intAtLeast(flags, "key-size", /* minimum= */ 1);
+        int valueBytes = BenchFlags.intAtLeast(flags, "value-size", /* minimum= */ 0);
         SplittableRandom random = new SplittableRandom();
         Clock clock = context.clock();
         Latencies latencies = new Latencies();
-        long start = clock.monotonicNanos();
+        long runStartNanos = clock.monotonicNanos();
         for (int i = 0; i < total; i++) {
             // Keys and values alternate in this array.
-            byte[][] pairs = new byte[2 * operations][];
+            byte[][] pairs = new byte[2 * putsPerTxn][];
             for (int at = 0; at < pairs.length; at++) {
                 pairs[at] = new byte[at % 2 == 0 ? keyBytes : valueBytes];
                 random.nextBytes(pairs[at]);
             }
-            long begin = clock.monotonicNanos();
+            long putStartNanos = clock.monotonicNanos();
             long index = i + 1L;
             long term = 1;
             backend.beginEntry(index, term); // As if the put came from a raft log.
@@ -120,9 +120,9 @@ record StoreCommand(BenchContext context, Disk disk) {
                 backend.endEntry();
             }
             // Flush or checkpoint if one is due. In a server, another thread does that.
-            backend.committer().doWork(begin);
-            latencies.record(begin, clock.monotonicNanos());
+            backend.committer().doWork(putStartNanos);
+            latencies.record(putStartNanos, clock.monotonicNanos());
         }
-        return new Section("mvcc put", latencies, clock.monotonicNanos() - start);
+        return new Section("mvcc put", latencies, clock.monotonicNanos() - runStartNanos);
     }
 }

@@ -34,25 +34,25 @@ record TxnCommands(BenchContext context) {
             SkippedResponses.of(KVGrpc.getTxnMethod());
 
     /** The writes of both commands. */
-    private record Writes(int keyBytes, ByteString value, int operations, int keySpace) {
+    private record Writes(int keyBytes, ByteString value, int operations, int keySpaceSize) {
         static Writes of(ParsedFlags flags) throws ToolFailure {
-            int operations = BenchFlags.count(flags, "txn-ops", /* minimum= */ 1);
-            int keySpace = BenchFlags.count(flags, "key-space-size", /* minimum= */ 1);
-            if (operations > keySpace) {
+            int operations = BenchFlags.intAtLeast(flags, "txn-ops", /* minimum= */ 1);
+            int keySpaceSize = BenchFlags.intAtLeast(flags, "key-space-size", /* minimum= */ 1);
+            if (operations > keySpaceSize) {
                 throw ToolFailure.error(
                         String.format(
                                 Locale.ROOT,
                                 "expected --txn-ops no larger than --key-space-size, got txn-ops(%d) key-space-size(%d)",
                                 operations,
-                                keySpace));
+                                keySpaceSize));
             }
             return new Writes(
-                    BenchFlags.count(flags, "key-size", /* minimum= */ 1),
-                    Keys.random(
-                            BenchFlags.count(flags, "val-size", /* minimum= */ 0),
+                    BenchFlags.intAtLeast(flags, "key-size", /* minimum= */ 1),
+                    KeysAndValues.randomValue(
+                            BenchFlags.intAtLeast(flags, "val-size", /* minimum= */ 0),
                             new SplittableRandom()),
                     operations,
-                    keySpace);
+                    keySpaceSize);
         }
 
         /**
@@ -62,7 +62,7 @@ record TxnCommands(BenchContext context) {
         BenchCall<TxnRequest> call(long firstKey, int kind) {
             TxnRequest.Builder txn = TxnRequest.newBuilder();
             for (int i = 0; i < operations; i++) {
-                ByteString key = Keys.key((firstKey + i) % keySpace, keyBytes);
+                ByteString key = KeysAndValues.key((firstKey + i) % keySpaceSize, keyBytes);
                 PutRequest.Builder put = PutRequest.newBuilder().setKey(key).setValue(value);
                 txn.addSuccess(RequestOp.newBuilder().setRequestPut(put));
             }
@@ -82,7 +82,7 @@ record TxnCommands(BenchContext context) {
 
     // ---------------------------------------------------------------- txn-put
 
-    Command put() {
+    Command putCommand() {
         return withWriteFlags(new Command("txn-put", "Benchmark txn-put"))
                 .does(flags -> context.measure(flags, TxnCommands::runPut));
     }
@@ -96,7 +96,7 @@ record TxnCommands(BenchContext context) {
 
     // ---------------------------------------------------------------- txn-mixed
 
-    Command mixed() {
+    Command mixedCommand() {
         return withWriteFlags(
                         new Command(
                                 "txn-mixed key [end-range]",
@@ -107,7 +107,7 @@ record TxnCommands(BenchContext context) {
                                 "",
                                 "Read operation range end key. By default, we do full range query with the default limit of 1000."),
                         Flag.number("limit", 1000, "Read operation range result limit"),
-                        RangeCommand.consistency(),
+                        RangeCommand.consistencyFlag(),
                         Flag.text("rw-ratio", "1", "Read/write ops ratio"))
                 .does(flags -> context.measure(flags, TxnCommands::runMixed));
     }
@@ -115,17 +115,18 @@ record TxnCommands(BenchContext context) {
     private static void runMixed(BenchSession session) throws ToolFailure, InterruptedException {
         ParsedFlags flags = session.flags();
         Writes writes = Writes.of(flags);
-        BenchCall<TxnRequest> read = read(session);
-        double ratio = ratio(flags.text("rw-ratio"));
+        BenchCall<TxnRequest> read = readCall(session);
+        double ratio = parseRatio(flags.text("rw-ratio"));
         double readShare = ratio / (1 + ratio);
         LoadRun run =
                 session.start(
-                        BenchFlags.count(flags, "total", /* minimum= */ 1),
+                        BenchFlags.intAtLeast(flags, "total", /* minimum= */ 1),
                         session.pace(),
                         (_, _, random) ->
                                 random.nextDouble() < readShare
                                         ? read
-                                        : writes.call(random.nextInt(writes.keySpace()), WRITE));
+                                        : writes.call(
+                                                random.nextInt(writes.keySpaceSize()), WRITE));
         // await() returns the result of kind 0, which is READ.
         Section reads = new Section("reads", run.await(session.progress()));
         Section written = new Section("writes", run.result(WRITE));
@@ -134,7 +135,7 @@ record TxnCommands(BenchContext context) {
                 .add("\nTotal Write Ops: " + written.latencies().count() + "\nDetails:", written);
     }
 
-    private static double ratio(String text) throws ToolFailure {
+    private static double parseRatio(String text) throws ToolFailure {
         try {
             double ratio = GoNumbers.parseFloat(text);
             if (ratio >= 0 && Double.isFinite(ratio)) {
@@ -147,26 +148,26 @@ record TxnCommands(BenchContext context) {
     }
 
     /** A range read in a transaction. Reads all keys if the user named none. */
-    private static BenchCall<TxnRequest> read(BenchSession session) throws ToolFailure {
+    private static BenchCall<TxnRequest> readCall(BenchSession session) throws ToolFailure {
         ParsedFlags flags = session.flags();
         if (flags.arguments().size() > 1) {
             throw ToolFailure.error("txn-mixed accepts one key at most; use --end-key for a range");
         }
-        boolean isSerializable = RangeCommand.isSerializable(session);
-        boolean isAll = flags.arguments().isEmpty();
+        boolean isSerializable = RangeCommand.printConsistencyAndIsSerializable(session);
+        boolean readsAllKeys = flags.arguments().isEmpty();
         String end = flags.text("end-key");
         RangeRequest.Builder range =
                 RangeRequest.newBuilder()
                         .setKey(
-                                isAll
+                                readsAllKeys
                                         ? KeyBytes.ZERO
                                         : ByteString.copyFrom(
                                                 RawText.encode(flags.arguments().getFirst())))
-                        .setLimit(BenchFlags.count(flags, "limit", /* minimum= */ 0))
+                        .setLimit(BenchFlags.intAtLeast(flags, "limit", /* minimum= */ 0))
                         .setSerializable(isSerializable);
         if (!end.isEmpty()) {
             range.setRangeEnd(ByteString.copyFrom(RawText.encode(end)));
-        } else if (isAll) {
+        } else if (readsAllKeys) {
             range.setRangeEnd(KeyBytes.ZERO);
         }
         TxnRequest txn =

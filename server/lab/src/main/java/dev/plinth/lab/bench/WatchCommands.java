@@ -27,15 +27,15 @@ import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
  * The watch benchmarks of etcd's tool. {@code bench watch} measures how fast watchers open and how
- * many events arrive per second, {@code watch-latency} the time from a put to its event, and {@code
- * watch-get} reads while many watchers catch up.
+ * many events arrive per second. {@code watch-latency} measures the time from a put to its event.
+ * {@code watch-get} measures reads while many watchers catch up.
  */
 record WatchCommands(BenchContext context) {
     private static final ByteString VALUE = ByteString.copyFromUtf8("data");
 
     // ---------------------------------------------------------------- watch
 
-    Command watch() {
+    Command watchCommand() {
         return new Command("watch", "Benchmark watch")
                 .describe(
                         """
@@ -60,19 +60,19 @@ record WatchCommands(BenchContext context) {
             throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
         List<ByteString> keys = watchedKeys(flags);
-        int streams = BenchFlags.count(flags, "streams", /* minimum= */ 1);
-        int watchers = watchers(flags, streams, "watch-per-stream");
-        int puts = BenchFlags.count(flags, "put-total", /* minimum= */ 1);
+        int streams = BenchFlags.intAtLeast(flags, "streams", /* minimum= */ 1);
+        int watchers = totalWatchers(flags, streams, "watch-per-stream");
+        int puts = BenchFlags.intAtLeast(flags, "put-total", /* minimum= */ 1);
         List<ByteString> watched = new ArrayList<>(watchers);
-        Map<ByteString, Integer> watchersOf = new HashMap<>();
+        Map<ByteString, Integer> watcherCountByKey = new HashMap<>();
         for (int i = 0; i < watchers; i++) {
             ByteString key = keys.get(i % keys.size());
             watched.add(key);
-            watchersOf.merge(key, 1, Integer::sum);
+            watcherCountByKey.merge(key, 1, Integer::sum);
         }
         long events = 0;
         for (int i = 0; i < puts; i++) {
-            events += watchersOf.getOrDefault(keys.get(i % keys.size()), 0);
+            events += watcherCountByKey.getOrDefault(keys.get(i % keys.size()), 0);
         }
         Clock clock = session.clock();
         Latencies[] received = newLatencies(session.connections().threadCount());
@@ -81,10 +81,11 @@ record WatchCommands(BenchContext context) {
                         session.connections(),
                         clock,
                         streams,
-                        (thread, _, count, now) -> received[thread].recordMoments(now, count))) {
-            long start = clock.monotonicNanos();
+                        (thread, _, count, now) ->
+                                received[thread].recordInstantEvents(now, count))) {
+            long creationStartNanos = clock.monotonicNanos();
             Latencies creations =
-                    watchStreams.create(
+                    watchStreams.createWatchers(
                             watched,
                             /* startRevision= */ 0,
                             /* withPrevious= */ false,
@@ -93,46 +94,57 @@ record WatchCommands(BenchContext context) {
                     .add(
                             "Watch creation summary:\n",
                             new Section(
-                                    "watch creation", creations, clock.monotonicNanos() - start));
-            long begin = clock.monotonicNanos();
-            WatchStreams.Expectation all = watchStreams.expectEvents(events);
+                                    "watch creation",
+                                    creations,
+                                    clock.monotonicNanos() - creationStartNanos));
+            long putsStartNanos = clock.monotonicNanos();
+            WatchStreams.Expectation allEvents = watchStreams.expectEvents(events);
             LoadPace pace =
-                    LoadPace.limited(BenchFlags.count(flags, "put-rate", /* minimum= */ 0), begin);
+                    LoadPace.limited(
+                            BenchFlags.intAtLeast(flags, "put-rate", /* minimum= */ 0),
+                            putsStartNanos);
             GrpcCaller.Requests put =
-                    (_, number, _) -> PutCommand.put(keys.get((int) (number % keys.size())), VALUE);
+                    (_, number, _) ->
+                            PutCommand.putCall(keys.get((int) (number % keys.size())), VALUE);
             requireNoFailure(session.start(puts, pace, put).await(session.progress()).latencies());
-            watchStreams.await(all, session.progress());
+            watchStreams.await(allEvents, session.progress());
             session.report()
                     .add(
                             "Watch events received summary:\n",
                             new Section(
-                                    "watch events", sum(received), clock.monotonicNanos() - begin));
+                                    "watch events",
+                                    sum(received),
+                                    clock.monotonicNanos() - putsStartNanos));
         }
     }
 
-    /** The number of watchers on all streams. The named flag has the number for each stream. */
-    private static int watchers(ParsedFlags flags, int streams, String flag) throws ToolFailure {
-        long watchers = (long) streams * BenchFlags.count(flags, flag, /* minimum= */ 1);
+    /** The number of watchers on all streams. */
+    private static int totalWatchers(ParsedFlags flags, int streams, String perStreamFlag)
+            throws ToolFailure {
+        long watchers =
+                (long) streams * BenchFlags.intAtLeast(flags, perStreamFlag, /* minimum= */ 1);
         if (watchers > Integer.MAX_VALUE) {
             throw ToolFailure.error(
                     String.format(
                             Locale.ROOT,
                             "--streams and --%s ask for too many watchers: %d",
-                            flag,
+                            perStreamFlag,
                             watchers));
         }
         return (int) watchers;
     }
 
     private static List<ByteString> watchedKeys(ParsedFlags flags) throws ToolFailure {
-        int keyBytes = BenchFlags.count(flags, "key-size", /* minimum= */ 1);
-        int keySpace = BenchFlags.count(flags, "key-space-size", /* minimum= */ 1);
+        int keyBytes = BenchFlags.intAtLeast(flags, "key-size", /* minimum= */ 1);
+        int keySpace = BenchFlags.intAtLeast(flags, "key-space-size", /* minimum= */ 1);
         boolean isSequential = flags.isOn("sequential-keys");
         SplittableRandom random = new SplittableRandom();
         List<ByteString> keys = new ArrayList<>();
-        int total = BenchFlags.count(flags, "watched-key-total", /* minimum= */ 1);
+        int total = BenchFlags.intAtLeast(flags, "watched-key-total", /* minimum= */ 1);
         for (int i = 0; i < total; i++) {
-            keys.add(Keys.key(isSequential ? i % keySpace : random.nextInt(keySpace), keyBytes));
+            keys.add(
+                    KeysAndValues.key(
+                            isSequential ? i % keySpace : random.nextInt(keySpace), keyBytes));
         }
         return keys;
     }
@@ -162,7 +174,7 @@ record WatchCommands(BenchContext context) {
 
     // ---------------------------------------------------------------- watch-latency
 
-    Command latency() {
+    Command latencyCommand() {
         return new Command("watch-latency", "Benchmark watch latency")
                 .describe(
                         """
@@ -187,20 +199,23 @@ record WatchCommands(BenchContext context) {
             throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
         SplittableRandom random = new SplittableRandom();
-        ByteString key = Keys.random(BenchFlags.count(flags, "key-size", /* minimum= */ 1), random);
+        ByteString key =
+                KeysAndValues.randomValue(
+                        BenchFlags.intAtLeast(flags, "key-size", /* minimum= */ 1), random);
         ByteString value =
-                Keys.random(BenchFlags.count(flags, "val-size", /* minimum= */ 0), random);
-        int streams = BenchFlags.count(flags, "streams", /* minimum= */ 1);
-        int watchers = watchers(flags, streams, "watchers-per-stream");
-        int puts = BenchFlags.count(flags, "put-total", /* minimum= */ 1);
+                KeysAndValues.randomValue(
+                        BenchFlags.intAtLeast(flags, "val-size", /* minimum= */ 0), random);
+        int streams = BenchFlags.intAtLeast(flags, "streams", /* minimum= */ 1);
+        int watchers = totalWatchers(flags, streams, "watchers-per-stream");
+        int puts = BenchFlags.intAtLeast(flags, "put-total", /* minimum= */ 1);
         Clock clock = session.clock();
         LoadPace pace =
                 LoadPace.limited(
-                        BenchFlags.count(flags, "put-rate", /* minimum= */ 0),
+                        BenchFlags.intAtLeast(flags, "put-rate", /* minimum= */ 0),
                         clock.monotonicNanos());
         Latencies[] received = newLatencies(session.connections().threadCount());
         // When the put of each event returned; 0 if it has not returned yet.
-        AtomicLongArray returned = new AtomicLongArray(puts);
+        AtomicLongArray putReturnNanos = new AtomicLongArray(puts);
         try (WatchStreams watchStreams =
                 new WatchStreams(
                         session.connections(),
@@ -208,20 +223,20 @@ record WatchCommands(BenchContext context) {
                         streams,
                         (thread, first, count, now) -> {
                             for (int i = first; i < first + count; i++) {
-                                long from = returned.get(i);
+                                long from = putReturnNanos.get(i);
                                 received[thread].record(from == 0 ? now : from, now);
                             }
                         })) {
             var _ =
-                    watchStreams.create(
+                    watchStreams.createWatchers(
                             Collections.nCopies(watchers, key),
                             /* startRevision= */ 0,
                             flags.isOn("prevkv"),
                             session.progress());
             long start = clock.monotonicNanos();
-            WatchStreams.Expectation all = watchStreams.expectEvents((long) puts * watchers);
-            LoadResult putTimes = putOneByOne(session, pace, key, value, returned);
-            watchStreams.await(all, session.progress());
+            WatchStreams.Expectation allEvents = watchStreams.expectEvents((long) puts * watchers);
+            LoadResult putTimes = putOneByOne(session, pace, key, value, putReturnNanos);
+            watchStreams.await(allEvents, session.progress());
             session.report().add("\nPut summary:\n", new Section("puts", putTimes));
             session.report()
                     .add(
@@ -232,19 +247,19 @@ record WatchCommands(BenchContext context) {
     }
 
     /**
-     * Makes one put for each element of {@code returned}, and stores there when that put has
-     * returned.
+     * Makes one put for each element of {@code putReturnNanos}, and sets the element to the time at
+     * which that put returned.
      */
     private static LoadResult putOneByOne(
             BenchSession session,
             LoadPace pace,
             ByteString key,
             ByteString value,
-            AtomicLongArray returned)
+            AtomicLongArray putReturnNanos)
             throws ToolFailure, InterruptedException {
         PutRequest put = PutRequest.newBuilder().setKey(key).setValue(value).build();
         Clock clock = session.clock();
-        LoadRun run = new LoadRun(clock, pace, /* clients= */ 1, returned.length());
+        LoadRun run = new LoadRun(clock, pace, /* clientCount= */ 1, putReturnNanos.length());
         LoadResult result =
                 run.startBlocking(
                                 (_, number) -> {
@@ -258,7 +273,7 @@ record WatchCommands(BenchContext context) {
                                         run.stop();
                                         throw e;
                                     }
-                                    returned.set((int) number, clock.monotonicNanos());
+                                    putReturnNanos.set((int) number, clock.monotonicNanos());
                                 })
                         .await();
         if (result.latencies().failures() > 0) {
@@ -269,7 +284,7 @@ record WatchCommands(BenchContext context) {
 
     // ---------------------------------------------------------------- watch-get
 
-    Command get() {
+    Command watchGetCommand() {
         return new Command("watch-get", "Benchmark watch with get")
                 .describe("Benchmark for serialized key gets with many unsynced watchers")
                 .flags(
@@ -286,9 +301,9 @@ record WatchCommands(BenchContext context) {
     private static void runGet(BenchSession session)
             throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
-        int watchers = BenchFlags.count(flags, "watchers", /* minimum= */ 1);
-        int events = BenchFlags.count(flags, "events", /* minimum= */ 1);
-        int streams = BenchFlags.count(flags, "streams", /* minimum= */ 1);
+        int watchers = BenchFlags.intAtLeast(flags, "watchers", /* minimum= */ 1);
+        int events = BenchFlags.intAtLeast(flags, "events", /* minimum= */ 1);
+        int streams = BenchFlags.intAtLeast(flags, "streams", /* minimum= */ 1);
         ByteString key = ByteString.copyFromUtf8("watchkey");
         long firstRevision = 0;
         for (int i = 0; i < events; i++) {
@@ -310,7 +325,8 @@ record WatchCommands(BenchContext context) {
                         .setKey(ByteString.copyFromUtf8("abc"))
                         .setSerializable(true)
                         .build();
-        LoadRun gets = new LoadRun(clock, LoadPace.UNLIMITED, /* clients= */ 1, LoadRun.ENDLESS);
+        LoadRun gets =
+                new LoadRun(clock, LoadPace.UNLIMITED, /* clientCount= */ 1, LoadRun.ENDLESS);
         try (EtcdClient reader = EtcdClient.connect(session.settings());
                 WatchStreams watchStreams =
                         new WatchStreams(
@@ -318,7 +334,7 @@ record WatchCommands(BenchContext context) {
             gets.startBlocking(
                     (_, _) -> reader.call(KVGrpc.getRangeMethod(), get, /* deadline= */ null));
             var _ =
-                    watchStreams.create(
+                    watchStreams.createWatchers(
                             Collections.nCopies(watchers, key),
                             firstRevision,
                             /* withPrevious= */ false,

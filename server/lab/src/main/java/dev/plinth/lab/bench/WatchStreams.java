@@ -43,19 +43,19 @@ final class WatchStreams implements AutoCloseable {
         /**
          * A watcher has received its next events.
          *
-         * @param first number of events that the watcher had received before
+         * @param earlierEvents number of events that the watcher had received before
          */
-        void received(int thread, int first, int events, long nowNanos);
+        void received(int threadIndex, int earlierEvents, int events, long nowNanos);
     }
 
     /** The parts of a response that the benchmark needs. */
-    private record Response(boolean isCreated, boolean isCanceled, long watcher, int events) {}
+    private record Response(boolean isCreated, boolean isCanceled, long watchId, int events) {}
 
     private final Clock clock;
     private final EventListener listener;
     private final List<Stream> streams = new ArrayList<>();
-    private final LongAdder created = new LongAdder();
-    private final LongAdder events = new LongAdder();
+    private final LongAdder createdWatchers = new LongAdder();
+    private final LongAdder receivedEvents = new LongAdder();
     private final AtomicReference<@Nullable Status> failure = new AtomicReference<>();
     private volatile @Nullable Expectation expected;
 
@@ -83,7 +83,7 @@ final class WatchStreams implements AutoCloseable {
      * @param startRevision 0 for new events only
      * @return how long the confirmations took
      */
-    Latencies create(
+    Latencies createWatchers(
             List<ByteString> keys, long startRevision, boolean withPrevious, RunProgress progress)
             throws CallFailure, InterruptedException {
         for (int i = 0; i < keys.size(); i++) {
@@ -97,17 +97,17 @@ final class WatchStreams implements AutoCloseable {
                     .creationRequests
                     .add(WatchRequest.newBuilder().setCreateRequest(request).build());
         }
-        Expectation all = expect(created, keys.size());
+        Expectation all = expect(createdWatchers, keys.size());
         streams.forEach(Stream::begin);
         await(all, progress);
         Latencies latencies = new Latencies();
-        streams.forEach(stream -> latencies.add(stream.creations));
+        streams.forEach(stream -> latencies.add(stream.creationLatencies));
         return latencies;
     }
 
     /** Expects this many events since the first watcher was opened. */
     Expectation expectEvents(long count) {
-        return expect(events, count);
+        return expect(receivedEvents, count);
     }
 
     private Expectation expect(LongAdder counter, long count) {
@@ -144,14 +144,14 @@ final class WatchStreams implements AutoCloseable {
         private final Connections.Connection connection;
         private final ClientCall<WatchRequest, Response> call;
         private final List<WatchRequest> creationRequests = new ArrayList<>();
-        private final Latencies creations = new Latencies();
+        private final Latencies creationLatencies = new Latencies();
         private final Map<Long, Integer> eventsByWatcher = new HashMap<>();
-        private int sent;
+        private int sentRequests;
         private long sentNanos;
 
         Stream(Connections.Connection connection) {
             this.connection = connection;
-            this.call = connection.client().direct().newCall(WATCH, CallOptions.DEFAULT);
+            this.call = connection.client().channelWithToken().newCall(WATCH, CallOptions.DEFAULT);
         }
 
         void begin() {
@@ -160,15 +160,15 @@ final class WatchStreams implements AutoCloseable {
                     .execute(() -> {
                         call.start(this, new Metadata());
                         call.request(Integer.MAX_VALUE);
-                        next();
+                        createNextWatcher();
                     });
         }
 
         /** Asks for the next watcher of this stream, if any is left. */
-        private void next() {
-            if (sent < creationRequests.size()) {
+        private void createNextWatcher() {
+            if (sentRequests < creationRequests.size()) {
                 sentNanos = clock.monotonicNanos();
-                call.sendMessage(creationRequests.get(sent++));
+                call.sendMessage(creationRequests.get(sentRequests++));
             }
         }
 
@@ -178,15 +178,18 @@ final class WatchStreams implements AutoCloseable {
             if (response.isCanceled()) {
                 failed(Status.ABORTED.withDescription("the server has cancelled a watcher"));
             } else if (response.isCreated()) {
-                creations.record(sentNanos, now);
-                created.increment();
-                next();
+                creationLatencies.record(sentNanos, now);
+                createdWatchers.increment();
+                createNextWatcher();
             } else {
-                int after =
-                        eventsByWatcher.merge(response.watcher(), response.events(), Integer::sum);
+                int watcherTotal =
+                        eventsByWatcher.merge(response.watchId(), response.events(), Integer::sum);
                 listener.received(
-                        connection.thread(), after - response.events(), response.events(), now);
-                events.add(response.events());
+                        connection.threadIndex(),
+                        watcherTotal - response.events(),
+                        response.events(),
+                        now);
+                receivedEvents.add(response.events());
             }
             signalIfMet();
         }
@@ -215,11 +218,11 @@ final class WatchStreams implements AutoCloseable {
                 CodedInputStream in = CodedInputStream.newInstance(stream, BUFFER_BYTES);
                 boolean isCreated = false;
                 boolean isCanceled = false;
-                long watcher = 0;
+                long watchId = 0;
                 int events = 0;
                 for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
                     switch (WireFormat.getTagFieldNumber(tag)) {
-                        case WatchResponse.WATCH_ID_FIELD_NUMBER -> watcher = in.readInt64();
+                        case WatchResponse.WATCH_ID_FIELD_NUMBER -> watchId = in.readInt64();
                         case WatchResponse.CREATED_FIELD_NUMBER -> isCreated = in.readBool();
                         case WatchResponse.CANCELED_FIELD_NUMBER -> isCanceled = in.readBool();
                         case WatchResponse.EVENTS_FIELD_NUMBER -> {
@@ -229,7 +232,7 @@ final class WatchStreams implements AutoCloseable {
                         default -> in.skipField(tag);
                     }
                 }
-                return new Response(isCreated, isCanceled, watcher, events);
+                return new Response(isCreated, isCanceled, watchId, events);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

@@ -19,7 +19,7 @@ import java.util.Map;
 
 /**
  * {@code bench catch-up}: measures what a follower costs the other members while it catches up
- * after a long absence.
+ * after a long absence. A <em>peer</em> is one of the servers that are compared.
  */
 final class CatchUpCommand extends PeerMeasurement {
     private static final double MEBI = 1 << 20;
@@ -27,10 +27,10 @@ final class CatchUpCommand extends PeerMeasurement {
     private final PeerFlags peerFlags;
     private final int behindMebibytes;
     private final Workload.Requests missedWrites;
-    private final int rate;
+    private final int putsPerSecond;
     private final Duration phaseLength;
     private final int warmUpPuts;
-    private final boolean isPaused;
+    private final boolean pausesFollower;
     private final int rounds;
 
     private CatchUpCommand(Console console, ParsedFlags flags) throws CommandFailure {
@@ -38,16 +38,16 @@ final class CatchUpCommand extends PeerMeasurement {
         peerFlags = new PeerFlags(flags);
         behindMebibytes = flags.count("behind", /* min= */ 1);
         missedWrites = Follower.missedWrites(flags, "val-size");
-        rate = flags.count("rate", /* min= */ 1);
+        putsPerSecond = flags.count("rate", /* min= */ 1);
         phaseLength = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
         warmUpPuts = flags.count("warm-up", /* min= */ 1);
-        isPaused = flags.isOn("pause");
+        pausesFollower = flags.isOn("pause");
         rounds = flags.count("rounds", /* min= */ 1);
     }
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "catch-up",
                         "Measures what a follower costs the others after an absence",
                         """
@@ -68,18 +68,18 @@ final class CatchUpCommand extends PeerMeasurement {
                 Flag.count("warm-up", 50_000, "Puts to warm up"),
                 Flag.bool("pause", "Suspend the follower with SIGSTOP instead of stopping it"),
                 Flag.count("rounds", 1, "Number of rounds"));
-        return runs(command, console, CatchUpCommand::new);
+        return withMeasurement(command, console, CatchUpCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        Map<String, List<CatchUp>> results = new LinkedHashMap<>();
+        Map<String, List<CatchUpResult>> results = new LinkedHashMap<>();
         for (String name : peerFlags.names()) {
-            List<CatchUp> measured = new ArrayList<>();
+            List<CatchUpResult> measured = new ArrayList<>();
             results.put(name, measured);
             for (int round = 0; round < rounds; round++) {
-                try (PeerFlags.Running alone = peerFlags.startAlone(name, Follower.MEMBERS)) {
-                    measured.add(measure(alone.only()));
+                try (PeerFlags.RunningPeers alone = peerFlags.startAlone(name, Follower.MEMBERS)) {
+                    measured.add(measure(alone.onlyPeer()));
                 }
             }
         }
@@ -87,77 +87,79 @@ final class CatchUpCommand extends PeerMeasurement {
                 String.format(
                         Locale.ROOT,
                         "Three members, one follower %s during %d MiB of writes with values of %d bytes; %d puts/s of %d bytes",
-                        isPaused ? "paused" : "stopped",
+                        pausesFollower ? "paused" : "stopped",
                         behindMebibytes,
                         missedWrites.value().size(),
-                        rate,
+                        putsPerSecond,
                         PacedPuts.VALUE_BYTES),
-                CatchUp.FIGURES,
+                CatchUpResult.FIGURES,
                 results);
     }
 
-    private CatchUp measure(PeerCluster cluster) throws IOException, InterruptedException {
-        Follower follower = Follower.of(cluster, isPaused);
+    private CatchUpResult measure(PeerCluster cluster) throws IOException, InterruptedException {
+        Follower follower = Follower.of(cluster, pausesFollower);
         PeerProcess leader = follower.leader();
-        CatchUp result = new CatchUp();
-        Workload.Requests small = Workload.Requests.of(/* keySpace= */ 1000, PacedPuts.VALUE_BYTES);
+        CatchUpResult result = new CatchUpResult();
+        Workload.Requests small = Workload.Requests.of(/* keyCount= */ 1000, PacedPuts.VALUE_BYTES);
         progress(cluster, "warming up");
         follower.writeToLeader(small, warmUpPuts);
         progress(cluster, "timing puts with all members up");
-        try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
+        try (PacedPuts puts = new PacedPuts(leader.endpoint(), putsPerSecond, small.value())) {
             // The wait before the phase lets the just-in-time compilers finish.
             result.undisturbed =
-                    CatchUp.Times.of(puts.measurePhase(/* settle= */ phaseLength, phaseLength));
+                    CatchUpResult.Times.of(
+                            puts.measurePhase(/* settle= */ phaseLength, phaseLength));
             progress(cluster, "taking a follower away for a moment");
-            follower.takeAway();
+            follower.takeOffline();
             puts.startPhase();
-            result.followerBefore = bringBack(follower, phaseLength).peakMebibytes();
-            result.inStep = CatchUp.Times.of(puts.nextPhase());
+            result.followerMebibytesBefore = bringBack(follower, phaseLength).peakMebibytes();
+            result.afterShortAbsence = CatchUpResult.Times.of(puts.finishPhase());
         }
-        follower.takeAway();
+        follower.takeOffline();
         progress(cluster, "writing to the others");
-        follower.writeToLeader(missedWrites, missedWrites.keySpace());
+        follower.writeToLeader(missedWrites, missedWrites.keyCount());
         result.behindMebibytes =
-                (double) missedWrites.keySpace() * missedWrites.value().size() / MEBI;
-        long sentBefore = follower.snapshotsSent();
-        try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
+                (double) missedWrites.keyCount() * missedWrites.value().size() / MEBI;
+        long snapshotsBefore = follower.snapshotsSent();
+        try (PacedPuts puts = new PacedPuts(leader.endpoint(), putsPerSecond, small.value())) {
             progress(cluster, "timing puts with the follower away");
             try (ResidentPeak peak = new ResidentPeak(leader::anonymousBytes)) {
                 // The wait before the phase lets the last writes reach the database file.
                 result.away =
-                        CatchUp.Times.of(puts.measurePhase(/* settle= */ phaseLength, phaseLength));
-                result.leaderBefore = peak.bytes() / MEBI;
+                        CatchUpResult.Times.of(
+                                puts.measurePhase(/* settle= */ phaseLength, phaseLength));
+                result.leaderMebibytesBefore = peak.bytes() / MEBI;
             }
             progress(cluster, "bringing the follower back");
             try (ResidentPeak peak = new ResidentPeak(leader::anonymousBytes)) {
-                Return end = bringBack(follower, Duration.ZERO);
-                Latencies phase = puts.nextPhase();
-                result.catchingUp = CatchUp.Times.of(phase);
+                FollowerRecovery recovery = bringBack(follower, Duration.ZERO);
+                Latencies phase = puts.finishPhase();
+                result.catchingUp = CatchUpResult.Times.of(phase);
                 result.failures = phase.failures();
-                result.seconds = end.seconds();
-                result.followerDuring = end.peakMebibytes();
-                result.leaderDuring = peak.bytes() / MEBI;
+                result.seconds = recovery.seconds();
+                result.followerMebibytesDuring = recovery.peakMebibytes();
+                result.leaderMebibytesDuring = peak.bytes() / MEBI;
             }
         }
-        result.snapshots = follower.snapshotsSent() - sentBefore;
+        result.snapshots = follower.snapshotsSent() - snapshotsBefore;
         return result;
     }
 
     /** Time until the follower had caught up, and its peak memory in MiB. */
-    private record Return(double seconds, double peakMebibytes) {}
+    private record FollowerRecovery(double seconds, double peakMebibytes) {}
 
     /**
      * Resumes or restarts the follower, and waits until it has caught up. Then it goes on measuring
-     * the follower's memory for {@code more}.
+     * the follower's memory for {@code extraTime}.
      */
-    private static Return bringBack(Follower follower, Duration more)
+    private static FollowerRecovery bringBack(Follower follower, Duration extraTime)
             throws IOException, InterruptedException {
         try (ResidentPeak peak = new ResidentPeak(follower.process()::anonymousBytes)) {
             long start = System.nanoTime();
             follower.bringBack();
             double took = (System.nanoTime() - start) / 1e9;
-            runFor(more);
-            return new Return(took, peak.bytes() / MEBI);
+            sleep(extraTime);
+            return new FollowerRecovery(took, peak.bytes() / MEBI);
         }
     }
 

@@ -35,9 +35,9 @@ final class Churn {
      * @param liveBytes the size of all objects, without their history
      * @param writtenBytes the size of all puts until then
      */
-    private record Moment(long revision, long liveBytes, long writtenBytes) {}
+    private record StoreState(long revision, long liveBytes, long writtenBytes) {}
 
-    private final PeerCluster peer;
+    private final PeerCluster cluster;
     private final Workload.Requests objects;
     private final RandomGenerator random = new SplittableRandom(1);
 
@@ -47,8 +47,8 @@ final class Churn {
     private long liveBytes;
     private long writtenBytes;
 
-    Churn(PeerCluster peer, int objectCount) {
-        this.peer = peer;
+    Churn(PeerCluster cluster, int objectCount) {
+        this.cluster = cluster;
         this.objects = Workload.Requests.of(objectCount, BYTES_MAX);
         this.sizes = new int[objectCount];
     }
@@ -59,61 +59,66 @@ final class Churn {
      */
     void run(int perSecond, Duration interval, int intervals, Consumer<String> lines)
             throws IOException, InterruptedException {
-        try (ClosedLoop admin = new ClosedLoop(peer.leader(), /* connections= */ 1)) {
+        try (ClosedLoop admin = new ClosedLoop(cluster.leaderEndpoint(), /* connections= */ 1)) {
             admin.run(
                             KVGrpc.getPutMethod(),
-                            number -> put((int) number),
+                            number -> nextPut((int) number),
                             LOAD_CLIENTS,
                             sizes.length)
                     .requireNoFailure();
             lines.accept(
                     "  interval  file, MB  keys and history, MB  file to them  p50, ms  p99, ms  p99.9, ms  failed");
-            Moment compacted = now();
-            Moment previous = compacted;
+            StoreState atLastCompaction = currentState();
+            StoreState atIntervalStart = atLastCompaction;
             try (PacedPuts puts =
                     new PacedPuts(
-                            peer.leader(), perSecond, _ -> put(random.nextInt(sizes.length)))) {
+                            cluster.leaderEndpoint(),
+                            perSecond,
+                            _ -> nextPut(random.nextInt(sizes.length)))) {
                 long start = System.nanoTime();
                 for (int i = 1; i <= intervals; i++) {
-                    PeerMeasurement.runFor(
+                    PeerMeasurement.sleep(
                             interval.multipliedBy(i).minusNanos(System.nanoTime() - start));
-                    Latencies times = puts.nextPhase();
-                    Moment now = now();
+                    Latencies times = puts.finishPhase();
+                    StoreState now = currentState();
                     // The store has to keep the objects as of the last compaction, and all puts
                     // since.
-                    long stored = compacted.liveBytes + now.writtenBytes - compacted.writtenBytes;
-                    long file = Files.size(peer.leadingMember().databaseFile());
+                    long neededBytes =
+                            atLastCompaction.liveBytes
+                                    + now.writtenBytes
+                                    - atLastCompaction.writtenBytes;
+                    long fileBytes = Files.size(cluster.leadingMember().databaseFile());
                     lines.accept(
                             String.format(
                                     Locale.ROOT,
                                     "%10d%,10.0f%,22.0f%14.2f%9.2f%9.2f%11.2f%8d",
                                     i,
-                                    file / 1e6,
-                                    stored / 1e6,
-                                    (double) file / stored,
-                                    times.millisAt(50),
-                                    times.millisAt(99),
-                                    times.millisAt(99.9),
+                                    fileBytes / 1e6,
+                                    neededBytes / 1e6,
+                                    (double) fileBytes / neededBytes,
+                                    times.percentileMillis(50),
+                                    times.percentileMillis(99),
+                                    times.percentileMillis(99.9),
                                     times.failures()));
-                    if (previous.revision > compacted.revision && i < intervals) {
-                        admin.compact(previous.revision);
+                    if (atIntervalStart.revision > atLastCompaction.revision && i < intervals) {
+                        admin.compact(atIntervalStart.revision);
                     }
-                    compacted = previous;
-                    previous = now;
+                    atLastCompaction = atIntervalStart;
+                    atIntervalStart = now;
                 }
             }
         }
     }
 
-    private Moment now() throws IOException {
-        long revision = peer.status().getHeader().getRevision();
+    private StoreState currentState() throws IOException {
+        long revision = cluster.status().getHeader().getRevision();
         synchronized (this) {
-            return new Moment(revision, liveBytes, writtenBytes);
+            return new StoreState(revision, liveBytes, writtenBytes);
         }
     }
 
     /** Creates a put that gives an object a new random size, and counts its bytes. */
-    private synchronized PutRequest put(int object) {
+    private synchronized PutRequest nextPut(int object) {
         int valueBytes =
                 (int) (BYTES_MIN * Math.pow((double) BYTES_MAX / BYTES_MIN, random.nextDouble()));
         ByteString key = objects.key(object);

@@ -16,20 +16,22 @@ import java.util.function.BooleanSupplier;
  * One round of the case {@code compaction} of {@code bench scale}: the puts per second before and
  * during a compaction, and how long the compaction takes.
  */
-record CompactionRates(double before, double during, double seconds) {
+record CompactionRates(double rateBefore, double rateDuring, double compactionSeconds) {
     static final List<Figure<CompactionRates>> FIGURES =
             List.of(
                     new Figure<>(
-                            "puts per second: before", CompactionRates::before, /* isRate= */ true),
+                            "puts per second: before",
+                            CompactionRates::rateBefore,
+                            /* isHigherBetter= */ true),
                     new Figure<>(
                             "puts per second: meanwhile",
-                            CompactionRates::during,
-                            /* isRate= */ true),
+                            CompactionRates::rateDuring,
+                            /* isHigherBetter= */ true),
                     new Figure<>(
                             "meanwhile to before",
-                            each -> each.during / each.before,
-                            /* isRate= */ true),
-                    new Figure<>("compaction, s", CompactionRates::seconds));
+                            each -> each.rateDuring / each.rateBefore,
+                            /* isHigherBetter= */ true),
+                    new Figure<>("compaction, s", CompactionRates::compactionSeconds));
 
     /** The puts run in slices of this length. A rate is measured over a whole number of slices. */
     private static final Duration SLICE = Duration.ofMillis(200);
@@ -44,9 +46,9 @@ record CompactionRates(double before, double during, double seconds) {
     static CompactionRates measure(PeerCluster peer, Puts puts, Duration time)
             throws IOException, InterruptedException {
         long end = System.nanoTime() + time.toNanos();
-        double before = rateUntil(puts, () -> System.nanoTime() - end >= 0);
+        double before = putsPerSecondUntil(puts, () -> System.nanoTime() - end >= 0);
         long revision = peer.status().getHeader().getRevision();
-        try (ClosedLoop admin = new ClosedLoop(peer.leader(), /* connections= */ 1);
+        try (ClosedLoop admin = new ClosedLoop(peer.leaderEndpoint(), /* connections= */ 1);
                 ExecutorService thread = Executors.newSingleThreadExecutor()) {
             Future<Double> seconds =
                     thread.submit(() -> {
@@ -54,14 +56,14 @@ record CompactionRates(double before, double during, double seconds) {
                         admin.compact(revision);
                         return (System.nanoTime() - start) / 1e9;
                     });
-            double during = rateUntil(puts, seconds::isDone);
+            double during = putsPerSecondUntil(puts, seconds::isDone);
             return new CompactionRates(before, during, seconds.get());
         } catch (ExecutionException e) {
             throw new IOException("the compaction has failed: " + e.getMessage(), e);
         }
     }
 
-    private static double rateUntil(Puts puts, BooleanSupplier isDone)
+    private static double putsPerSecondUntil(Puts puts, BooleanSupplier isDone)
             throws IOException, InterruptedException {
         long count = 0;
         long nanos = 0;

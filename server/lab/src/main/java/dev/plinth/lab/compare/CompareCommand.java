@@ -34,15 +34,15 @@ final class CompareCommand extends PeerMeasurement {
     private final Conditions conditions;
     private final PeerFlags peerFlags;
     private final List<Workload> workloads;
-    private final List<Integer> clients;
+    private final List<Integer> clientCounts;
     private final int connections;
     private final int rounds;
     private final int seconds;
     private final int warmUpCalls;
     private final List<Integer> valueSizes;
-    private final int keySpace;
+    private final int keyCount;
     private final int members;
-    private final boolean isFresh;
+    private final boolean startsNewServerPerRound;
     private final boolean isCold;
     private final int coldCalls;
     private final @Nullable Path html;
@@ -53,15 +53,15 @@ final class CompareCommand extends PeerMeasurement {
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
         workloads = flags.choices("workload", Workload.values(), Workload::name);
-        clients = flags.counts("clients", /* min= */ 1, Integer.MAX_VALUE);
+        clientCounts = flags.counts("clients", /* min= */ 1, Integer.MAX_VALUE);
         connections = flags.count("conns", /* min= */ 1);
         rounds = flags.count("rounds", /* min= */ 1);
         seconds = flags.count("seconds", /* min= */ 1);
         warmUpCalls = flags.count("warm-up", /* min= */ 0);
         valueSizes = flags.counts("val-size", /* min= */ 0, Integer.MAX_VALUE);
-        keySpace = flags.count("key-space-size", /* min= */ 1);
+        keyCount = flags.count("key-space-size", /* min= */ 1);
         members = flags.count("members", /* min= */ 1);
-        isFresh = flags.isOn("fresh");
+        startsNewServerPerRound = flags.isOn("fresh");
         isCold = flags.isOn("cold");
         coldCalls = flags.count("cold-calls", /* min= */ 1);
         html = flags.path("html");
@@ -118,8 +118,8 @@ final class CompareCommand extends PeerMeasurement {
                                 Flag.text("html", "", "Also write the tables to this HTML file"),
                                 RatioFiles.RECORD,
                                 RatioFiles.AGAINST)
-                        .flags(Conditions.flags(/* isSecure= */ false));
-        return runs(command, console, CompareCommand::new);
+                        .flags(Conditions.flags(/* isTlsDefault= */ false));
+        return withMeasurement(command, console, CompareCommand::new);
     }
 
     private static String workloadNames() {
@@ -136,10 +136,10 @@ final class CompareCommand extends PeerMeasurement {
         if (isCold && !conditions.isSecure()) {
             firstRequests.add(measureFirstRequests());
         }
-        if (isCold || isFresh) {
+        if (isCold || startsNewServerPerRound) {
             measureAll(tables, this::measureAlone);
         } else {
-            try (PeerFlags.Running running = peerFlags.startAll(members)) {
+            try (PeerFlags.RunningPeers running = peerFlags.startAll(members)) {
                 measureAll(tables, runner -> measureSideBySide(running.peers(), runner));
             }
         }
@@ -149,13 +149,13 @@ final class CompareCommand extends PeerMeasurement {
         Ratios ratios = new Ratios();
         firstRequests.forEach(ratios::add);
         tables.forEach(ratios::add);
-        ratioFiles.process(ratios, this::print);
+        ratioFiles.recordAndCompare(ratios, this::print);
     }
 
     /** Measures all rounds of one load. Returns them by the names of the peers. */
     @FunctionalInterface
     private interface Measurement {
-        Map<String, List<ThroughputRound>> of(ThroughputRunner runner)
+        Map<String, List<ThroughputRound>> run(ThroughputRunner runner)
                 throws IOException, InterruptedException;
     }
 
@@ -167,13 +167,18 @@ final class CompareCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         for (Workload workload : workloads) {
             for (int valueSize : valueSizes) {
-                Workload.Requests requests = Workload.Requests.of(keySpace, valueSize);
-                for (int count : clients) {
+                Workload.Requests requests = Workload.Requests.of(keyCount, valueSize);
+                for (int clientCount : clientCounts) {
                     var runner =
                             new ThroughputRunner(
-                                    workload, requests, count, connections, seconds, warmUpCalls);
+                                    workload,
+                                    requests,
+                                    clientCount,
+                                    connections,
+                                    seconds,
+                                    warmUpCalls);
                     tables.add(
-                            print(title(runner), ThroughputRound.FIGURES, measurement.of(runner)));
+                            print(title(runner), ThroughputRound.FIGURES, measurement.run(runner)));
                 }
             }
         }
@@ -188,7 +193,7 @@ final class CompareCommand extends PeerMeasurement {
                 Math.min(runner.clients(), connections),
                 runner.requests().value().size(),
                 members == 1 ? "1 member" : members + " members, to the leader",
-                conditions.title(),
+                conditions.titleSuffix(),
                 rounds);
     }
 
@@ -200,12 +205,12 @@ final class CompareCommand extends PeerMeasurement {
             progress(loadText(runner) + ": " + peer.name() + " warms up");
             callsPerRound.put(peer, runner.warmUp(peer));
         }
-        return inRounds(
+        return measureInRounds(
                 loadText(runner),
                 rounds,
                 running,
                 peer ->
-                        runner.round(
+                        runner.measureRound(
                                 peer,
                                 Objects.requireNonNull(callsPerRound.get(peer)),
                                 this::progress));
@@ -222,11 +227,11 @@ final class CompareCommand extends PeerMeasurement {
                     if (!isCold) {
                         progress(loadText(runner) + ": " + name + " starts and warms up");
                     }
-                    try (PeerFlags.Running alone = peerFlags.startAlone(name, members)) {
-                        PeerCluster peer = alone.only();
+                    try (PeerFlags.RunningPeers alone = peerFlags.startAlone(name, members)) {
+                        PeerCluster peer = alone.onlyPeer();
                         long calls = isCold ? prepareCold(runner, peer) : runner.warmUp(peer);
                         progress(loadText(runner), round, name);
-                        return runner.round(peer, calls, this::progress);
+                        return runner.measureRound(peer, calls, this::progress);
                     }
                 });
     }
@@ -239,7 +244,11 @@ final class CompareCommand extends PeerMeasurement {
                 Rounds.measureAfterWarmUp(
                         rounds, peerFlags.names(), name -> name, this::firstRequests);
         String title =
-                "first requests of a new server" + conditions.title() + ", " + rounds + " rounds";
+                "first requests of a new server"
+                        + conditions.titleSuffix()
+                        + ", "
+                        + rounds
+                        + " rounds";
         return print(title, FirstRequests.FIGURES, results);
     }
 
@@ -247,9 +256,9 @@ final class CompareCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         progress("first requests, " + round.text() + ", " + name);
         long start = System.nanoTime();
-        try (PeerFlags.Running alone = peerFlags.startAlone(name, members)) {
+        try (PeerFlags.RunningPeers alone = peerFlags.startAlone(name, members)) {
             double startMillis = (System.nanoTime() - start) / 1e6;
-            return FirstRequests.of(alone.only().leader(), startMillis);
+            return FirstRequests.measure(alone.onlyPeer().leaderEndpoint(), startMillis);
         }
     }
 
@@ -257,8 +266,8 @@ final class CompareCommand extends PeerMeasurement {
     private long prepareCold(ThroughputRunner runner, PeerCluster peer)
             throws IOException, InterruptedException {
         // Reads need data. Writing it warms the server up, so restart it.
-        if (runner.workload().reads()) {
-            runner.fill(peer);
+        if (runner.workload().isRead()) {
+            runner.putKeysIfReading(peer);
             for (PeerProcess member : peer.members()) {
                 var _ = member.restart();
             }

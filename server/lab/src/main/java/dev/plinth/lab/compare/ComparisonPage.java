@@ -21,7 +21,10 @@ final class ComparisonPage {
 
     private ComparisonPage() {}
 
-    /** Returns the HTML of the page. {@code firstRequests} is empty if they were not measured. */
+    /**
+     * Returns the HTML of the page. {@code firstRequests} has the figures of the first requests
+     * after a server's start, and is empty if they were not measured.
+     */
     static String of(
             List<ComparisonTable<FirstRequests>> firstRequests,
             List<ComparisonTable<ThroughputRound>> tables) {

@@ -8,7 +8,7 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.client.EtcdException;
 import dev.plinth.lab.conditions.Conditions;
-import dev.plinth.lab.counts.Counters;
+import dev.plinth.lab.counts.CountingAgentClient;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,7 +20,8 @@ import java.util.Map;
 
 /**
  * {@code bench counts}: counts how often a put copies its value, how many objects it allocates and
- * how many context switches it causes, and compares these counts with limits.
+ * how many context switches it causes, and compares these counts with limits. A <em>peer</em> is
+ * one of the servers that are measured.
  */
 final class CountsCommand extends PeerMeasurement {
     private static final int MEMBERS = 3;
@@ -34,14 +35,17 @@ final class CountsCommand extends PeerMeasurement {
     private final Conditions conditions;
     private final PeerFlags peerFlags;
     private final int puts;
-    private final boolean printsSites;
+    private final boolean printsCallSites;
     private final List<Limit> limits = new ArrayList<>();
 
     private CountsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions =
                 new Conditions(
-                        flags.isOn("tls"), /* milliCores= */ 0, /* diskWrites= */ 0, Duration.ZERO);
+                        flags.isOn("tls"),
+                        /* milliCores= */ 0,
+                        /* diskWritesPerSecond= */ 0,
+                        Duration.ZERO);
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
         // Flush after a fixed number of puts and not by time, so that the counts do not depend on
@@ -49,7 +53,7 @@ final class CountsCommand extends PeerMeasurement {
         peerFlags.addUnlessGiven("--backend-batch-limit", PutCounts.PUTS_PER_FLUSH);
         peerFlags.addUnlessGiven("--backend-batch-interval", "1h");
         puts = flags.count("puts", /* min= */ 1);
-        printsSites = flags.isOn("sites");
+        printsCallSites = flags.isOn("sites");
         addLimit(flags, "max-copies", PutCounts.COPIES);
         addLimit(flags, "max-objects", PutCounts.OBJECTS);
         addLimit(flags, "max-switches", PutCounts.VOLUNTARY_SWITCHES);
@@ -99,30 +103,32 @@ final class CountsCommand extends PeerMeasurement {
                                         "max-switches",
                                         "",
                                         "Limit for the voluntary context switches of all members"));
-        return runs(command, console, CountsCommand::new);
+        return withMeasurement(command, console, CountsCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException, ToolFailure {
         Map<String, List<PutCounts>> results = new LinkedHashMap<>();
-        try (Counters counters = new Counters(System.getenv().getOrDefault(JAVA_OPTIONS, ""))) {
-            peerFlags.setVariable(JAVA_OPTIONS, counters.javaOption());
+        try (CountingAgentClient counters =
+                new CountingAgentClient(System.getenv().getOrDefault(JAVA_OPTIONS, ""))) {
+            peerFlags.setEnvironmentVariable(JAVA_OPTIONS, counters.javaOption());
             for (String name : peerFlags.names()) {
                 progress(name + " starts");
-                try (PeerFlags.Running running = peerFlags.startAlone(name, MEMBERS)) {
+                try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, MEMBERS)) {
                     progress(name + " is counted");
-                    results.put(name, List.of(PutCounts.of(running.only(), counters, puts)));
+                    results.put(
+                            name, List.of(PutCounts.measure(running.onlyPeer(), counters, puts)));
                 } catch (EtcdException e) {
                     throw new IOException(name + ": a put failed: " + e.getMessage(), e);
                 }
             }
         }
         print(
-                "per put of 4 KiB at the leader, 3 members" + conditions.title(),
+                "per put of 4 KiB at the leader, 3 members" + conditions.titleSuffix(),
                 PutCounts.FIGURES,
                 results);
-        if (printsSites) {
-            results.forEach((name, counts) -> print(counts.getFirst().sites(name)));
+        if (printsCallSites) {
+            results.forEach((name, counts) -> print(counts.getFirst().breakdown(name)));
         }
         // The limits apply to the last peer, which has only one result.
         checkLimits(List.copyOf(results.values()).getLast().getFirst());
@@ -131,7 +137,7 @@ final class CountsCommand extends PeerMeasurement {
     private void checkLimits(PutCounts counts) throws ToolFailure {
         boolean isAbove = false;
         for (Limit limit : limits) {
-            double count = limit.figure.of().applyAsDouble(counts);
+            double count = limit.figure.extractor().applyAsDouble(counts);
             if (count > limit.max) {
                 isAbove = true;
                 print(

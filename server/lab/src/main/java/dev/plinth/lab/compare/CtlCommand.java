@@ -16,7 +16,7 @@ import java.util.Map;
 
 /**
  * {@code bench ctl}: measures how long command line clients take for a get, from their start to
- * their exit.
+ * their exit. A <em>peer</em> here is one of the servers under test, such as etcd or Plinth.
  */
 final class CtlCommand extends PeerMeasurement {
     private static final Flag CLIENT =
@@ -37,9 +37,12 @@ final class CtlCommand extends PeerMeasurement {
         super(console);
         conditions =
                 new Conditions(
-                        flags.isOn("tls"), /* milliCores= */ 0, /* diskWrites= */ 0, Duration.ZERO);
+                        flags.isOn("tls"),
+                        /* milliCores= */ 0,
+                        /* diskWritesPerSecond= */ 0,
+                        Duration.ZERO);
         peerFlags = new PeerFlags(flags, conditions);
-        clients = PeerFlags.commands(flags, CLIENT);
+        clients = PeerFlags.parseCommands(flags, CLIENT);
         rounds = flags.count("rounds", /* min= */ 1);
     }
 
@@ -60,16 +63,16 @@ final class CtlCommand extends PeerMeasurement {
                                 PeerFlags.DIR,
                                 Flag.bool("tls", "Use mutual TLS"),
                                 Flag.count("rounds", 21, "Measured gets of each client"));
-        return runs(command, console, CtlCommand::new);
+        return withMeasurement(command, console, CtlCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
             progress(name + " starts");
-            try (PeerFlags.Running running = peerFlags.startAlone(name, /* members= */ 1)) {
-                String title = "ctl get from " + name + conditions.title();
-                print(title + ", " + rounds + " rounds", FIGURES, measure(running.only()));
+            try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, /* members= */ 1)) {
+                String title = "ctl get from " + name + conditions.titleSuffix();
+                print(title + ", " + rounds + " rounds", FIGURES, measure(running.onlyPeer()));
             }
         }
     }
@@ -78,19 +81,22 @@ final class CtlCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         for (String client : clients.values()) {
             // This also brings the client's files into the page cache.
-            var _ = time(client, peer, /* expected= */ "OK", "put", KEY, VALUE);
+            var _ = runAndTimeMillis(client, peer, /* expected= */ "OK", "put", KEY, VALUE);
         }
         return Rounds.measure(
                 rounds,
                 List.copyOf(clients.entrySet()),
                 Map.Entry::getKey,
-                (client, _) -> time(client.getValue(), peer, /* expected= */ VALUE, "get", KEY));
+                (client, _) ->
+                        runAndTimeMillis(
+                                client.getValue(), peer, /* expected= */ VALUE, "get", KEY));
     }
 
     /**
      * Runs a client, which must print {@code expected}, and returns how many milliseconds it took.
      */
-    private static double time(String client, PeerCluster peer, String expected, String... request)
+    private static double runAndTimeMillis(
+            String client, PeerCluster peer, String expected, String... request)
             throws IOException, InterruptedException {
         long start = System.nanoTime();
         String output = new CtlProgram(client).run(peer.clientUrls(), peer.certificate(), request);

@@ -39,12 +39,19 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
 
         List<Figure<Disturbance>> figures() {
             return List.of(
-                    new Figure<>("put p99: undisturbed, ms", each -> each.undisturbed.millisAt(99)),
-                    new Figure<>("put p99: disturbed, ms", each -> each.during.millisAt(99)),
+                    new Figure<>(
+                            "put p99: undisturbed, ms",
+                            each -> each.undisturbed.percentileMillis(99)),
+                    new Figure<>(
+                            "put p99: disturbed, ms", each -> each.during.percentileMillis(99)),
                     new Figure<>("p99: disturbed to undisturbed", Disturbance::p99Ratio),
-                    new Figure<>("put p50: undisturbed, ms", each -> each.undisturbed.millisAt(50)),
-                    new Figure<>("put p50: disturbed, ms", each -> each.during.millisAt(50)),
-                    new Figure<>("put max: disturbed, ms", each -> each.during.millisAt(100)),
+                    new Figure<>(
+                            "put p50: undisturbed, ms",
+                            each -> each.undisturbed.percentileMillis(50)),
+                    new Figure<>(
+                            "put p50: disturbed, ms", each -> each.during.percentileMillis(50)),
+                    new Figure<>(
+                            "put max: disturbed, ms", each -> each.during.percentileMillis(100)),
                     new Figure<>("puts while disturbed", each -> each.during.count()),
                     new Figure<>("puts that failed", each -> each.during.failures()),
                     new Figure<>("disturbed for, s", Disturbance::seconds),
@@ -59,13 +66,13 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
     }
 
     /** Does the work while the puts go on. The size is unknown until {@link #withSize}. */
-    static Disturbance by(Work work, PacedPuts puts, Latencies undisturbed)
+    static Disturbance measure(Work work, PacedPuts puts, Latencies undisturbed)
             throws IOException, InterruptedException {
         puts.startPhase();
         long start = System.nanoTime();
         work.run();
         double seconds = (System.nanoTime() - start) / 1e9;
-        return new Disturbance(undisturbed, puts.nextPhase(), seconds, Double.NaN);
+        return new Disturbance(undisturbed, puts.finishPhase(), seconds, Double.NaN);
     }
 
     Disturbance withSize(double newSize) {
@@ -73,6 +80,6 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
     }
 
     private double p99Ratio() {
-        return during.millisAt(99) / undisturbed.millisAt(99);
+        return during.percentileMillis(99) / undisturbed.percentileMillis(99);
     }
 }

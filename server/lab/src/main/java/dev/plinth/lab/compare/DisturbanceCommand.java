@@ -25,7 +25,7 @@ import java.util.Map;
 
 /**
  * {@code bench disturbance}: measures how much puts are delayed by maintenance, and by a follower
- * that catches up.
+ * that catches up. A <em>peer</em> here is one of the compared servers, such as etcd or Plinth.
  */
 final class DisturbanceCommand extends PeerMeasurement {
     private static final double MEBI = 1 << 20;
@@ -34,45 +34,44 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     private final PeerFlags peerFlags;
     private final List<Cause> causes;
-    private final Workload.Requests data;
+    private final Workload.Requests dataSet;
 
-    /** How many old values each round writes. */
-    private final int history;
+    private final int oldValuesPerRound;
 
     /** The writes that the follower misses while it is away. */
-    private final Workload.Requests missed;
+    private final Workload.Requests missedWrites;
 
-    private final boolean isPaused;
+    private final boolean pausesFollower;
     private final int rate;
     private final int catchUpRate;
-    private final Duration phase;
-    private final Duration settle;
+    private final Duration phaseLength;
+    private final Duration settleTime;
     private final int warmUpPuts;
     private final int rounds;
-    private final Workload.Requests small =
-            Workload.Requests.of(/* keySpace= */ 1000, PacedPuts.VALUE_BYTES);
+    private final Workload.Requests smallPuts =
+            Workload.Requests.of(/* keyCount= */ 1000, PacedPuts.VALUE_BYTES);
 
     private DisturbanceCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        causes = flags.choices("case", Cause.values(), PeerMeasurement::word);
-        data =
+        causes = flags.choices("case", Cause.values(), PeerMeasurement::flagValue);
+        dataSet =
                 Workload.Requests.of(
                         flags.count("keys", /* min= */ 1), flags.count("val-size", /* min= */ 0));
-        history = flags.count("history", /* min= */ 1);
-        missed = Follower.missedWrites(flags, "behind-val-size");
-        isPaused = flags.isOn("pause");
+        oldValuesPerRound = flags.count("history", /* min= */ 1);
+        missedWrites = Follower.missedWrites(flags, "behind-val-size");
+        pausesFollower = flags.isOn("pause");
         rate = flags.count("rate", /* min= */ 1);
         catchUpRate = flags.count("catch-up-rate", /* min= */ 1);
-        phase = Duration.ofNanos(flags.nanos("phase"));
-        settle = Duration.ofNanos(flags.nanos("settle"));
+        phaseLength = Duration.ofNanos(flags.nanos("phase"));
+        settleTime = Duration.ofNanos(flags.nanos("settle"));
         warmUpPuts = flags.count("warm-up", /* min= */ 1);
         rounds = flags.count("rounds", /* min= */ 1);
     }
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "disturbance",
                         "Measures how much maintenance delays puts",
                         """
@@ -106,7 +105,7 @@ final class DisturbanceCommand extends PeerMeasurement {
                 Flag.duration("settle", "700ms", "Time before each phase for earlier work to end"),
                 Flag.count("warm-up", 50_000, "Puts to warm up"),
                 Flag.count("rounds", 5, "Measured rounds"));
-        return runs(command, console, DisturbanceCommand::new);
+        return withMeasurement(command, console, DisturbanceCommand::new);
     }
 
     @Override
@@ -121,20 +120,21 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureMaintenance(List<Cause> shown) throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(/* members= */ 1)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
-                ClosedLoop.fill(peer.leader(), CONNECTIONS, data);
+                ClosedLoop.fill(peer.leaderEndpoint(), CONNECTIONS, dataSet);
             }
             Map<String, List<Map<Cause, Disturbance>>> all =
-                    inRounds("maintenance", rounds, running.peers(), this::maintain);
+                    measureInRounds(
+                            "maintenance", rounds, running.peers(), this::measureMaintenanceRound);
             String load =
                     String.format(
                             Locale.ROOT,
                             "%,d keys and %,d old values of %d bytes",
-                            data.keySpace(),
-                            history,
-                            data.value().size());
+                            dataSet.keyCount(),
+                            oldValuesPerRound,
+                            dataSet.value().size());
             for (Cause cause : shown) {
                 Map<String, List<Disturbance>> ofCause = new LinkedHashMap<>();
                 all.forEach((name, each) ->
@@ -148,28 +148,32 @@ final class DisturbanceCommand extends PeerMeasurement {
      * Writes history, and measures each kind of maintenance once. All kinds use the same history,
      * because writing it takes longer than the maintenance does.
      */
-    private Map<Cause, Disturbance> maintain(PeerCluster peer)
+    private Map<Cause, Disturbance> measureMaintenanceRound(PeerCluster peer)
             throws IOException, InterruptedException {
         Map<Cause, Disturbance> round = new EnumMap<>(Cause.class);
-        Latencies calm = undisturbed(peer, rate);
-        try (ClosedLoop admin = new ClosedLoop(peer.leader(), CONNECTIONS)) {
-            admin.load(data, history);
-            try (PacedPuts puts = new PacedPuts(peer.leader(), rate, small.value())) {
+        Latencies undisturbed = measureUndisturbed(peer, rate);
+        try (ClosedLoop admin = new ClosedLoop(peer.leaderEndpoint(), CONNECTIONS)) {
+            admin.bulkPut(dataSet, oldValuesPerRound);
+            try (PacedPuts puts = new PacedPuts(peer.leaderEndpoint(), rate, smallPuts.value())) {
                 if (causes.contains(Cause.SNAPSHOT)) {
-                    runFor(settle);
-                    Disturbance measured = Disturbance.by(() -> readSnapshots(admin), puts, calm);
+                    sleep(settleTime);
+                    Disturbance measured =
+                            Disturbance.measure(() -> readSnapshots(admin), puts, undisturbed);
                     round.put(Cause.SNAPSHOT, measured.withSize(peer.status().getDbSize() / MEBI));
                 }
                 // Always compact, so that each round has the same history.
-                StatusResponse full = peer.status();
-                runFor(settle);
-                Disturbance compaction = Disturbance.by(() -> compact(admin, full), puts, calm);
-                runFor(settle); // a server may count free pages only with its next commit
+                StatusResponse beforeCompaction = peer.status();
+                sleep(settleTime);
+                Disturbance compaction =
+                        Disturbance.measure(
+                                () -> compact(admin, beforeCompaction), puts, undisturbed);
+                sleep(settleTime); // a server may count free pages only with its next commit
                 StatusResponse compacted = peer.status();
-                long freed = full.getDbSizeInUse() - compacted.getDbSizeInUse();
+                long freed = beforeCompaction.getDbSizeInUse() - compacted.getDbSizeInUse();
                 round.put(Cause.COMPACTION, compaction.withSize(freed / MEBI));
                 if (causes.contains(Cause.DEFRAGMENTATION)) {
-                    Disturbance measured = Disturbance.by(() -> defragment(admin), puts, calm);
+                    Disturbance measured =
+                            Disturbance.measure(() -> defragment(admin), puts, undisturbed);
                     long shrunk = compacted.getDbSize() - peer.status().getDbSize();
                     round.put(Cause.DEFRAGMENTATION, measured.withSize(shrunk / MEBI));
                 }
@@ -180,7 +184,11 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     private void readSnapshots(ClosedLoop admin) throws IOException, InterruptedException {
         MessageLite request = SnapshotRequest.getDefaultInstance();
-        admin.runFor(MaintenanceGrpc.getSnapshotMethod(), _ -> request, /* clients= */ 1, phase)
+        admin.runFor(
+                        MaintenanceGrpc.getSnapshotMethod(),
+                        _ -> request,
+                        /* clients= */ 1,
+                        phaseLength)
                 .requireNoFailure();
     }
 
@@ -199,7 +207,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureCatchUp() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(Follower.MEMBERS)) {
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(Follower.MEMBERS)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
             }
@@ -208,36 +216,39 @@ final class DisturbanceCommand extends PeerMeasurement {
                     String.format(
                             Locale.ROOT,
                             "three members, one %s during %,d writes of %d bytes",
-                            isPaused ? "paused" : "stopped",
-                            missed.keySpace(),
-                            missed.value().size()),
-                    inRounds("catch-up", rounds, running.peers(), this::catchUp));
+                            pausesFollower ? "paused" : "stopped",
+                            missedWrites.keyCount(),
+                            missedWrites.value().size()),
+                    measureInRounds(
+                            "catch-up", rounds, running.peers(), this::measureCatchUpRound));
         }
     }
 
-    private Disturbance catchUp(PeerCluster peer) throws IOException, InterruptedException {
-        Follower follower = Follower.of(peer, isPaused);
+    private Disturbance measureCatchUpRound(PeerCluster peer)
+            throws IOException, InterruptedException {
+        Follower follower = Follower.of(peer, pausesFollower);
         String leader = follower.leader().endpoint();
-        Latencies calm = undisturbed(peer, catchUpRate);
+        Latencies undisturbed = measureUndisturbed(peer, catchUpRate);
         long sentBefore = follower.snapshotsSent();
-        follower.takeAway();
-        follower.writeToLeader(missed, missed.keySpace());
+        follower.takeOffline();
+        follower.writeToLeader(missedWrites, missedWrites.keyCount());
         Disturbance measured;
-        try (PacedPuts puts = new PacedPuts(leader, catchUpRate, small.value())) {
-            runFor(settle);
-            measured = Disturbance.by(follower::bringBack, puts, calm);
+        try (PacedPuts puts = new PacedPuts(leader, catchUpRate, smallPuts.value())) {
+            sleep(settleTime);
+            measured = Disturbance.measure(follower::bringBack, puts, undisturbed);
         }
         // Otherwise the database, and with it a snapshot, would grow from round to round.
         try (ClosedLoop admin = new ClosedLoop(leader, /* connections= */ 1)) {
             compact(admin, peer.status());
         }
+        // For a catch-up, the reported "size" is the number of snapshots that were sent.
         return measured.withSize((double) (follower.snapshotsSent() - sentBefore));
     }
 
     private void warmUp(PeerCluster peer) throws IOException, InterruptedException {
         progress(peer.name() + " warms up");
-        try (ClosedLoop loop = new ClosedLoop(peer.leader(), CONNECTIONS)) {
-            loop.run(Workload.PUT, small, WARM_UP_CLIENTS, warmUpPuts).requireNoFailure();
+        try (ClosedLoop loop = new ClosedLoop(peer.leaderEndpoint(), CONNECTIONS)) {
+            loop.run(Workload.PUT, smallPuts, WARM_UP_CLIENTS, warmUpPuts).requireNoFailure();
             compact(loop, peer.status());
         }
     }
@@ -246,10 +257,10 @@ final class DisturbanceCommand extends PeerMeasurement {
      * Measures the puts without other work. It must come before the writes of a round: their
      * aftermath would slow these puts down, and the disturbance would look smaller.
      */
-    private Latencies undisturbed(PeerCluster peer, int perSecond)
+    private Latencies measureUndisturbed(PeerCluster peer, int perSecond)
             throws IOException, InterruptedException {
-        try (PacedPuts puts = new PacedPuts(peer.leader(), perSecond, small.value())) {
-            return puts.measurePhase(settle, phase);
+        try (PacedPuts puts = new PacedPuts(peer.leaderEndpoint(), perSecond, smallPuts.value())) {
+            return puts.measurePhase(settleTime, phaseLength);
         }
     }
 

@@ -42,10 +42,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * How long a server takes to start, and then for its first request of each kind. {@code bench
+ * How long a server takes to start, and how long its first request of each kind takes. {@code bench
  * compare --cold} prints these times, and {@code plinth train} makes the same requests. The
- * requests are made in the order of the fields, so the time of the transaction also includes the
- * connection and the code that all requests need.
+ * requests are made in the order of the fields. The transaction comes first, so its time also
+ * includes connecting, and the first run of the code that all requests need.
  */
 public record FirstRequests(
         double startMillis,
@@ -54,7 +54,7 @@ public record FirstRequests(
         double watchMillis,
         double jsonMillis,
         double loginMillis) {
-    private static final int LIMIT_SECONDS = 60;
+    private static final int TIMEOUT_SECONDS = 60;
     private static final ByteString KEY = ByteString.copyFromUtf8("first");
     private static final String ROOT = "root";
 
@@ -77,17 +77,17 @@ public record FirstRequests(
      *
      * @param startMillis how long the server took to start, which the caller has measured
      */
-    public static FirstRequests of(String endpoint, double startMillis)
+    public static FirstRequests measure(String endpoint, double startMillis)
             throws IOException, InterruptedException {
         ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
         try {
-            double txn = millis(() -> createKey(channel));
-            double lease = millis(() -> grantLease(channel));
-            double watch = millis(() -> watchOnePut(channel));
+            double txn = timeMillis(() -> createKey(channel));
+            double lease = timeMillis(() -> grantLease(channel));
+            double watch = timeMillis(() -> watchOnePut(channel));
             // The key "first" in Base64.
-            double json = millis(() -> readAsJson(endpoint, "{\"key\":\"Zmlyc3Q=\"}"));
+            double json = timeMillis(() -> readAsJson(endpoint, "{\"key\":\"Zmlyc3Q=\"}"));
             enableAuth(channel);
-            double login = millis(() -> logIn(channel));
+            double login = timeMillis(() -> logIn(channel));
             cleanUp(channel);
             return new FirstRequests(startMillis, txn, lease, watch, json, login);
         } finally {
@@ -95,7 +95,7 @@ public record FirstRequests(
         }
     }
 
-    private static double millis(Request request) throws IOException, InterruptedException {
+    private static double timeMillis(Request request) throws IOException, InterruptedException {
         long start = System.nanoTime();
         request.make();
         return (System.nanoTime() - start) / 1e6;
@@ -117,18 +117,19 @@ public record FirstRequests(
                         .txn(
                                 TxnRequest.newBuilder()
                                         .addCompare(isAbsent)
-                                        .addSuccess(RequestOp.newBuilder().setRequestPut(put()))
+                                        .addSuccess(
+                                                RequestOp.newBuilder().setRequestPut(putRequest()))
                                         .build());
     }
 
     private static void grantLease(ManagedChannel channel) {
         var leases =
                 LeaseGrpc.newBlockingStub(channel)
-                        .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+                        .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         var _ = leases.leaseGrant(LeaseGrantRequest.newBuilder().setTTL(60).build());
     }
 
-    private static PutRequest put() {
+    private static PutRequest putRequest() {
         return PutRequest.newBuilder().setKey(KEY).setValue(KEY).build();
     }
 
@@ -166,7 +167,7 @@ public record FirstRequests(
                         .setCreateRequest(WatchCreateRequest.newBuilder().setKey(KEY))
                         .build());
         await(created);
-        var _ = kv(channel).put(put());
+        var _ = kv(channel).put(putRequest());
         await(notified);
         requests.onCompleted();
     }
@@ -174,7 +175,7 @@ public record FirstRequests(
     private static void await(CompletableFuture<Void> future)
             throws IOException, InterruptedException {
         try {
-            future.get(LIMIT_SECONDS, TimeUnit.SECONDS);
+            future.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new IOException("the watch failed", e);
         }
@@ -189,7 +190,7 @@ public record FirstRequests(
         HttpURLConnection connection = (HttpURLConnection) url.openConnection();
         connection.setRequestMethod("POST");
         connection.setDoOutput(true);
-        connection.setReadTimeout(LIMIT_SECONDS * 1000);
+        connection.setReadTimeout(TIMEOUT_SECONDS * 1000);
         connection.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
         // This throws an exception if the server returned an error.
         try (InputStream response = connection.getInputStream()) {
@@ -229,10 +230,11 @@ public record FirstRequests(
     }
 
     private static KVGrpc.KVBlockingStub kv(ManagedChannel channel) {
-        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     private static AuthGrpc.AuthBlockingStub auth(ManagedChannel channel) {
-        return AuthGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+        return AuthGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 }

@@ -20,31 +20,31 @@ import java.util.concurrent.TimeUnit;
  *
  * @param process the follower
  * @param leader the member that it follows
- * @param isPaused true if it is suspended while it is away, false if it is stopped
+ * @param usesPause true if {@link #takeOffline} suspends the process, false if it stops it
  */
-record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
+record Follower(PeerProcess process, PeerProcess leader, boolean usesPause) {
     /** The smallest cluster that keeps working without one member. */
     static final int MEMBERS = 3;
 
-    private static final long CATCH_UP_LIMIT_SECONDS = 300;
+    private static final long CATCH_UP_TIMEOUT_SECONDS = 300;
 
     /** Picks one of the current followers. */
-    static Follower of(PeerCluster cluster, boolean isPaused) throws IOException {
+    static Follower of(PeerCluster cluster, boolean usesPause) throws IOException {
         PeerProcess leader = cluster.leadingMember();
         PeerProcess follower =
                 cluster.members().stream()
                         .filter(member -> member != leader)
                         .findFirst()
                         .orElseThrow();
-        return new Follower(follower, leader, isPaused);
+        return new Follower(follower, leader, usesPause);
     }
 
     /**
-     * Returns the writes that a follower misses: one put for each key, with as many MiB of values
-     * as {@code --behind} says.
+     * Returns the writes that a follower misses. Each puts a different key, and their values add up
+     * to {@code --behind} MiB.
      *
      * @param sizeFlag the name of the flag with the size of a value
-     * @throws CommandFailure if there would be none
+     * @throws CommandFailure if {@code --behind} is smaller than one value
      */
     static Workload.Requests missedWrites(ParsedFlags flags, String sizeFlag)
             throws CommandFailure {
@@ -57,8 +57,8 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
     }
 
     /** Suspends or stops the follower. */
-    void takeAway() throws IOException, InterruptedException {
-        if (isPaused) {
+    void takeOffline() throws IOException, InterruptedException {
+        if (usesPause) {
             process.pause();
         } else {
             process.stop();
@@ -74,7 +74,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
 
     /** Resumes or restarts the follower, and returns when it has caught up. */
     void bringBack() throws IOException, InterruptedException {
-        if (isPaused) {
+        if (usesPause) {
             process.resume();
         } else {
             process.restart();
@@ -87,7 +87,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
      * applied everything that was committed at the time of the request.
      */
     void awaitLinearizableRead() {
-        long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(CATCH_UP_LIMIT_SECONDS);
+        long deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(CATCH_UP_TIMEOUT_SECONDS);
         ManagedChannel channel =
                 NettyChannelBuilder.forTarget(process.endpoint()).usePlaintext().build();
         try {
@@ -95,7 +95,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
                 try {
                     KVGrpc.newBlockingStub(channel)
                             .withWaitForReady()
-                            .withDeadlineAfter(CATCH_UP_LIMIT_SECONDS, TimeUnit.SECONDS)
+                            .withDeadlineAfter(CATCH_UP_TIMEOUT_SECONDS, TimeUnit.SECONDS)
                             .range(
                                     RangeRequest.newBuilder()
                                             .setKey(ByteString.copyFromUtf8("?"))
@@ -104,7 +104,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
                 } catch (StatusRuntimeException e) {
                     // A member gives up on such a read after some seconds, so try again.
                     if (e.getStatus().getCode() != Status.Code.UNAVAILABLE
-                            || System.nanoTime() > limit) {
+                            || System.nanoTime() > deadlineNanos) {
                         throw e;
                     }
                 }

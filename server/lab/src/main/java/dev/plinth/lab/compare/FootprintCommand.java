@@ -23,9 +23,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * {@code bench footprint}: measures memory, restarts, long lists and watch fan-out with a large key
- * space. All peers, which are the servers to compare, finish a step one after the other before the
- * next step starts.
+ * {@code bench footprint}: measures memory, restarts, long lists and watch fan-out with many keys.
+ * Each step runs on all peers (the servers to compare), one at a time, before the next step starts.
  */
 final class FootprintCommand extends PeerMeasurement {
     private static final double MEGA = 1e6;
@@ -56,7 +55,7 @@ final class FootprintCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "footprint",
                         "Measures memory, restarts, long lists and watches with many keys",
                         """
@@ -78,14 +77,14 @@ final class FootprintCommand extends PeerMeasurement {
                         10_000,
                         "Watchers of one key, on 100 streams over 10 connections"),
                 Flag.count("watch-puts", 100, "Puts per round that the watchers see"));
-        return runs(command, console, FootprintCommand::new);
+        return withMeasurement(command, console, FootprintCommand::new);
     }
 
     /**
      * A peer and its figures by round. Figures that are measured only once are in the first round.
      */
-    private record Measured(PeerProcess peer, List<Footprint> rounds) {
-        Footprint first() {
+    private record PeerResults(PeerProcess peer, List<Footprint> rounds) {
+        Footprint firstRound() {
             return round(0);
         }
 
@@ -99,31 +98,31 @@ final class FootprintCommand extends PeerMeasurement {
     }
 
     private interface Step {
-        void measure(Measured measured) throws IOException, InterruptedException;
+        void measure(PeerResults measured) throws IOException, InterruptedException;
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
-            List<Measured> all = new ArrayList<>();
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(/* members= */ 1)) {
+            List<PeerResults> all = new ArrayList<>();
             for (PeerCluster peer : running.peers()) {
-                all.add(new Measured(peer.members().getFirst(), new ArrayList<>()));
+                all.add(new PeerResults(peer.members().getFirst(), new ArrayList<>()));
             }
-            step("load", all, this::load);
-            step("overwrite", all, this::overwrite);
+            runOnAllPeers("load", all, this::load);
+            runOnAllPeers("overwrite", all, this::overwrite);
             for (int i = 0; i < restarts; i++) {
                 int round = i;
-                step("restart", all, each -> restart(each, each.round(round)));
+                runOnAllPeers("restart", all, each -> restart(each, each.round(round)));
             }
-            step("list", all, this::list);
+            runOnAllPeers("list", all, this::list);
             // The watchers are measured in as many rounds as the restarts.
             for (int i = 0; watchers > 0 && i < restarts; i++) {
                 int round = i;
-                step("watch", all, each -> watch(each, each.round(round)));
+                runOnAllPeers("watch", all, each -> watch(each, each.round(round)));
             }
-            step("end", all, this::end);
+            runOnAllPeers("end", all, this::measureFinalMemory);
             Map<String, List<Footprint>> results = new LinkedHashMap<>();
-            all.forEach(each -> results.put(each.peer().name(), each.rounds()));
+            all.forEach(each -> results.put(each.peer().serverName(), each.rounds()));
             print(
                     String.format(
                             Locale.ROOT,
@@ -137,25 +136,25 @@ final class FootprintCommand extends PeerMeasurement {
         }
     }
 
-    private void step(String name, List<Measured> all, Step step)
+    private void runOnAllPeers(String name, List<PeerResults> all, Step step)
             throws IOException, InterruptedException {
-        for (Measured each : all) {
-            progress(name + ": " + each.peer().name());
+        for (PeerResults each : all) {
+            progress(name + ": " + each.peer().serverName());
             step.measure(each);
         }
     }
 
-    private void load(Measured measured) throws IOException, InterruptedException {
-        Footprint into = measured.first();
+    private void load(PeerResults measured) throws IOException, InterruptedException {
+        Footprint figures = measured.firstRound();
         double cpuBefore = measured.peer().cpuSeconds();
-        into.loadPerSecond = putAll(measured.peer());
-        into.loadCpuPer100k = (measured.peer().cpuSeconds() - cpuBefore) * 100_000 / keys;
-        into.loaded = Resident.of(measured.peer());
+        figures.loadPutsPerSecond = putAll(measured.peer());
+        figures.cpuSecondsPer100kPuts = (measured.peer().cpuSeconds() - cpuBefore) * 100_000 / keys;
+        figures.afterLoad = Resident.of(measured.peer());
     }
 
-    private void overwrite(Measured measured) throws IOException, InterruptedException {
+    private void overwrite(PeerResults measured) throws IOException, InterruptedException {
         putAll(measured.peer());
-        measured.first().overwritten = Resident.of(measured.peer());
+        measured.firstRound().afterOverwrite = Resident.of(measured.peer());
     }
 
     /** Puts each key once, and returns the puts per second. */
@@ -167,24 +166,25 @@ final class FootprintCommand extends PeerMeasurement {
         return Workload.Requests.of(keys, valueSize);
     }
 
-    private void restart(Measured measured, Footprint into)
+    private void restart(PeerResults measured, Footprint figures)
             throws IOException, InterruptedException {
         PeerProcess peer = measured.peer();
         long start = System.nanoTime();
-        long readyNanos = peer.restart();
-        into.restartSeconds = readyNanos / 1e9;
-        // The first read counts from the start of the new process, not from the end of the old one.
-        long stoppingNanos = System.nanoTime() - start - readyNanos;
+        long startupNanos = peer.restart();
+        figures.restartSeconds = startupNanos / 1e9;
+        // Time the first read from the start of the new process: leave out how long the old one
+        // took to stop.
+        long stoppingNanos = System.nanoTime() - start - startupNanos;
         try (Reader reader = new Reader(peer)) {
             reader.stub().range(requests().get(/* number= */ 0, /* serializable= */ false));
-            into.firstReadSeconds = (System.nanoTime() - start - stoppingNanos) / 1e9;
+            figures.firstReadSeconds = (System.nanoTime() - start - stoppingNanos) / 1e9;
         }
-        into.restarted = Resident.of(peer);
+        figures.afterRestart = Resident.of(peer);
     }
 
-    private void list(Measured measured) throws IOException {
+    private void list(PeerResults measured) throws IOException {
         PeerProcess peer = measured.peer();
-        Footprint into = measured.first();
+        Footprint figures = measured.firstRound();
         try (Reader reader = new Reader(peer)) {
             RangeRequest all =
                     RangeRequest.newBuilder()
@@ -192,33 +192,34 @@ final class FootprintCommand extends PeerMeasurement {
                             .setRangeEnd(ByteString.copyFromUtf8("bench0"))
                             .build();
             RangeRequest some = all.toBuilder().setLimit(listedKeys).build();
-            into.listExtraMebibytes = measureList(peer, reader, some, into);
-            into.listAgainMebibytes = measureList(peer, reader, some, into);
+            figures.listExtraMebibytes = measureList(peer, reader, some, figures);
+            figures.listAgainExtraMebibytes = measureList(peer, reader, some, figures);
             RangeRequest count = all.toBuilder().setCountOnly(true).build();
             reader.stub().range(count); // warms up
             long start = System.nanoTime();
             reader.stub().range(count);
-            into.countMillis = (System.nanoTime() - start) / 1e6;
+            figures.countMillis = (System.nanoTime() - start) / 1e6;
         }
     }
 
     /**
-     * Makes a request, and stores how long it takes in {@code into.listMillis}. Returns by how many
-     * MiB the server's memory grew meanwhile.
+     * Makes a request, and stores how long it takes in {@code figures.listMillis}. Returns by how
+     * many MiB the server's memory grew meanwhile.
      */
     private static double measureList(
-            PeerProcess peer, Reader reader, RangeRequest request, Footprint into)
+            PeerProcess peer, Reader reader, RangeRequest request, Footprint figures)
             throws IOException {
         long before = peer.anonymousBytes();
         try (ResidentPeak peak = new ResidentPeak(peer::anonymousBytes)) {
             long start = System.nanoTime();
             reader.stub().range(request);
-            into.listMillis = (System.nanoTime() - start) / 1e6;
+            figures.listMillis = (System.nanoTime() - start) / 1e6;
             return (Math.max(peak.bytes(), peer.anonymousBytes()) - before) / MEBI;
         }
     }
 
-    private void watch(Measured measured, Footprint into) throws IOException, InterruptedException {
+    private void watch(PeerResults measured, Footprint figures)
+            throws IOException, InterruptedException {
         PeerProcess peer = measured.peer();
         Workload.Requests requests = requests();
         int streams = Math.min(100, watchers);
@@ -229,19 +230,21 @@ final class FootprintCommand extends PeerMeasurement {
                         watchers,
                         streams,
                         Math.min(10, streams))) {
-            fanOut.run(Math.max(1, watchedPuts / 4), requests.value(), watchers); // warms up
+            fanOut.putAndAwaitEvents(
+                    Math.max(1, watchedPuts / 4), requests.value(), watchers); // warms up
             double cpuBefore = peer.cpuSeconds();
-            long nanos = fanOut.run(watchedPuts, requests.value(), watchers);
+            long nanos = fanOut.putAndAwaitEvents(watchedPuts, requests.value(), watchers);
             double events = (double) watchedPuts * watchers;
-            into.eventsPerSecond = events * 1e9 / nanos;
-            into.cpuPerMillion = (peer.cpuSeconds() - cpuBefore) * MEGA / events;
-            into.watching = Resident.of(peer);
+            figures.eventsPerSecond = events * 1e9 / nanos;
+            figures.cpuSecondsPerMillionEvents = (peer.cpuSeconds() - cpuBefore) * MEGA / events;
+            figures.withWatchers = Resident.of(peer);
         }
     }
 
-    private void end(Measured measured) throws IOException, InterruptedException {
-        measured.first().ended = Resident.of(measured.peer());
-        measured.first().oldGeneration = OldGeneration.usedBytes(measured.peer().pid()) / MEGA;
+    private void measureFinalMemory(PeerResults measured) throws IOException, InterruptedException {
+        measured.firstRound().atEnd = Resident.of(measured.peer());
+        measured.firstRound().oldGenerationMegabytes =
+                OldGeneration.usedBytes(measured.peer().pid()) / MEGA;
     }
 
     /** A connection that accepts responses of any size. */

@@ -27,31 +27,36 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code bench go-client}: compares servers as users run them: in clusters with TLS, under load
- * from etcd's Go client. A <em>round</em> measures one load once. A <em>run</em> starts new
- * servers, and has all rounds of all loads.
+ * {@code bench go-client}: compares servers, called <em>peers</em>, as users run them: in clusters
+ * with TLS, under load from etcd's Go client. A <em>round</em> measures one load once. A
+ * <em>run</em> starts new servers, and has all rounds of all loads.
  */
 final class GoClientCommand extends PeerMeasurement {
-    /** The shortest and the longest time that {@code ctl doctor} looks back. */
+    /** The shortest and the longest period for {@code ctl doctor --since}. */
     private static final int SINCE_SECONDS_MIN = 10;
 
     private static final int SINCE_SECONDS_MAX = 600;
 
     private final Conditions conditions;
     private final PeerFlags peerFlags;
-    private final GoLoad load;
+    private final GoLoad goLoad;
     private final List<Case> cases;
     private final int members;
     private final int rounds;
+
+    /**
+     * The number of separate runs of each server; 0 for a single run with all servers up at once.
+     */
     private final int runs;
+
     private final int seconds;
     private final int warmUpSeconds;
 
     /** Whether each round measures a restart itself, instead of the {@link #cases}. */
-    private final boolean isRestarted;
+    private final boolean measuresRestart;
 
     /** Whether each round of the {@link #cases} begins with a restart, and has no warm-up. */
-    private final boolean isAfterRestart;
+    private final boolean restartsBeforeRound;
 
     /** The client that runs {@code ctl doctor}; null without {@code --slow-calls}. */
     private final @Nullable CtlProgram doctor;
@@ -76,10 +81,11 @@ final class GoClientCommand extends PeerMeasurement {
                         new Figure<>(
                                 "first pages per second",
                                 r -> r.pages.perSecond(),
-                                /* isRate= */ true),
+                                /* isHigherBetter= */ true),
                         new Figure<>("their p99, ms", r -> r.pages.p99Millis()),
                         new Figure<>("then 30 updates/s: p99, ms", r -> r.updates.p99Millis()),
-                        new Figure<>("CPU per update, microseconds", r -> r.updates.cpuMicros()),
+                        new Figure<>(
+                                "CPU per update, microseconds", r -> r.updates.cpuMicrosPerCall()),
                         new Figure<>("anonymous, MB", r -> r.updates.anonymousMegabytes()),
                         new Figure<>("then idle: CPU, % of a core", Restart::idlePercent));
     }
@@ -90,16 +96,16 @@ final class GoClientCommand extends PeerMeasurement {
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.raiseQuota();
         peerFlags.useKubeadmSnapshotCount();
-        load = GoLoad.of(flags, flags.count("val-size", /* min= */ 0));
-        cases = flags.choices("case", Case.values(), PeerMeasurement::word);
+        goLoad = GoLoad.of(flags, flags.count("val-size", /* min= */ 0));
+        cases = flags.choices("case", Case.values(), PeerMeasurement::flagValue);
         members = flags.count("members", /* min= */ 1);
         rounds = flags.count("rounds", /* min= */ 1);
         seconds = flags.count("seconds", /* min= */ 1);
         warmUpSeconds = flags.count("warm-up-seconds", /* min= */ 0);
         runs = flags.count("runs", /* min= */ 0);
-        isRestarted = flags.isOn("restarted");
-        isAfterRestart = flags.isOn("after-restart");
-        if (isRestarted && isAfterRestart) {
+        measuresRestart = flags.isOn("restarted");
+        restartsBeforeRound = flags.isOn("after-restart");
+        if (measuresRestart && restartsBeforeRound) {
             throw new CommandFailure("--restarted and --after-restart exclude each other");
         }
         doctor = flags.isGiven("slow-calls") ? new CtlProgram(flags.text("slow-calls")) : null;
@@ -109,10 +115,10 @@ final class GoClientCommand extends PeerMeasurement {
     static Command command(Console console) {
         String words =
                 Arrays.stream(Case.values())
-                        .map(PeerMeasurement::word)
+                        .map(PeerMeasurement::flagValue)
                         .collect(Collectors.joining(", "));
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                                 "go-client",
                                 "Compares clusters with TLS under the load of etcd's Go client",
                                 """
@@ -124,7 +130,7 @@ final class GoClientCommand extends PeerMeasurement {
                                 With --runs, each run starts new processes with new data, for one server at a time and in
                                 alternating order. The last tables have the median and range of the runs and of their ratios.
                                 """)
-                        .flags(Conditions.flags(/* isSecure= */ true))
+                        .flags(Conditions.flags(/* isTlsDefault= */ true))
                         .flags(
                                 GoLoad.PROGRAM,
                                 Flag.texts(
@@ -154,47 +160,47 @@ final class GoClientCommand extends PeerMeasurement {
                                                 + " causes of the last peer's slowest calls"),
                                 RatioFiles.RECORD,
                                 RatioFiles.AGAINST);
-        return runs(command, console, GoClientCommand::new);
+        return withMeasurement(command, console, GoClientCommand::new);
     }
 
     /** A load, and its results in all runs. */
     private final class Measurement<T> {
-        private final String what;
+        private final String description;
         private final List<Figure<T>> figures;
 
         /** The load that runs before the rounds; null for none. */
         private final @Nullable Case warmUpLoad;
 
-        private final PeerAction<T> round;
+        private final PeerAction<T> measureRound;
         private final Map<String, List<T>> currentRun = new HashMap<>();
         private final List<ComparisonTable<T>> finishedRuns = new ArrayList<>();
 
         Measurement(
-                String what,
+                String description,
                 List<Figure<T>> figures,
                 @Nullable Case warmUpLoad,
-                PeerAction<T> round) {
-            this.what = what;
+                PeerAction<T> measureRound) {
+            this.description = description;
             this.figures = figures;
             this.warmUpLoad = warmUpLoad;
-            this.round = round;
+            this.measureRound = measureRound;
         }
 
         void measure(List<PeerCluster> peers) throws IOException, InterruptedException {
             if (warmUpLoad != null) {
                 warmUp(peers, warmUpLoad, Math.min(warmUpSeconds, seconds));
             }
-            currentRun.putAll(inRounds(what, rounds, peers, round));
+            currentRun.putAll(measureInRounds(description, rounds, peers, measureRound));
         }
 
         /**
          * Ends the run in which all peers have just been measured. Prints its table, and returns
          * it.
          */
-        ComparisonTable<T> finishRun(String titleEnd) {
+        ComparisonTable<T> finishRun(String titleSuffix) {
             Map<String, List<T>> inOrder = new LinkedHashMap<>();
             peerFlags.names().forEach(name -> inOrder.put(name, currentRun.remove(name)));
-            finishedRuns.add(print(title(rounds + " rounds" + titleEnd), figures, inOrder));
+            finishedRuns.add(print(title(rounds + " rounds" + titleSuffix), figures, inOrder));
             return finishedRuns.getLast();
         }
 
@@ -202,9 +208,9 @@ final class GoClientCommand extends PeerMeasurement {
             return new RunsTable<>(title(runs + " runs"), finishedRuns);
         }
 
-        private String title(String end) {
+        private String title(String suffix) {
             return "Go client, %s, %s%s, %s"
-                    .formatted(what, membersText(members), conditions.title(), end);
+                    .formatted(description, membersText(members), conditions.titleSuffix(), suffix);
         }
     }
 
@@ -216,44 +222,44 @@ final class GoClientCommand extends PeerMeasurement {
         } else {
             measureSeparately(measurements);
         }
-        ratioFiles.process(ratios, this::print);
+        ratioFiles.recordAndCompare(ratios, this::print);
     }
 
     private List<Measurement<?>> measurements() {
-        if (isRestarted) {
+        if (measuresRestart) {
             return List.of(
                     new Measurement<>(
-                            withSize("just restarted"),
+                            withValueSize("just restarted"),
                             Restart.FIGURES,
                             /* warmUpLoad= */ null,
-                            this::restart));
+                            this::measureRestart));
         }
         return cases.stream().<Measurement<?>>map(this::measurement).toList();
     }
 
-    private Measurement<GoLoad.Round> measurement(Case each) {
+    private Measurement<GoLoad.Round> measurement(Case loadCase) {
         // LARGE has its own size of values, which its title names.
-        String what = each == Case.LARGE ? each.title : withSize(each.title);
-        return isAfterRestart
+        String what = loadCase == Case.LARGE ? loadCase.title : withValueSize(loadCase.title);
+        return restartsBeforeRound
                 ? new Measurement<>(
                         what + ", after a restart",
                         GoLoad.Round.FIGURES,
                         /* warmUpLoad= */ null,
-                        peer -> afterRestart(peer, each))
+                        peer -> measureAfterRestart(peer, loadCase))
                 : new Measurement<>(
                         what,
                         GoLoad.Round.FIGURES,
-                        /* warmUpLoad= */ each,
-                        peer -> round(peer, each, seconds));
+                        /* warmUpLoad= */ loadCase,
+                        peer -> measureRound(peer, loadCase, seconds));
     }
 
     private void measureTogether(List<Measurement<?>> measurements)
             throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(members)) {
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(members)) {
             prepare(running.peers());
             for (Measurement<?> each : measurements) {
                 each.measure(running.peers());
-                ratios.add(each.finishRun(/* titleEnd= */ ""));
+                ratios.add(each.finishRun(/* titleSuffix= */ ""));
             }
         }
     }
@@ -261,17 +267,17 @@ final class GoClientCommand extends PeerMeasurement {
     private void measureSeparately(List<Measurement<?>> measurements)
             throws IOException, InterruptedException {
         for (int run = 1; run <= runs; run++) {
-            String which = "run " + run + " of " + runs;
+            String runLabel = "run " + run + " of " + runs;
             for (String name : Rounds.orderOfRun(peerFlags.names(), run)) {
-                progress(which + ": " + name + " starts");
-                try (PeerFlags.Running running = peerFlags.startAlone(name, members)) {
+                progress(runLabel + ": " + name + " starts");
+                try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, members)) {
                     prepare(running.peers());
                     for (Measurement<?> each : measurements) {
                         each.measure(running.peers());
                     }
                 }
             }
-            measurements.forEach(each -> each.finishRun(", " + which));
+            measurements.forEach(each -> each.finishRun(", " + runLabel));
         }
         for (Measurement<?> each : measurements) {
             print(each.allRuns().text());
@@ -279,21 +285,24 @@ final class GoClientCommand extends PeerMeasurement {
         }
     }
 
-    /** Fills the clusters, and leaves them warm, or stopped if each round starts them. */
+    /**
+     * Fills the clusters with keys. Then warms them up, or stops them if each round begins with a
+     * restart.
+     */
     private void prepare(List<PeerCluster> peers) throws IOException, InterruptedException {
         for (PeerCluster peer : peers) {
             progress(peer.name() + " gets its keys");
-            load.fill(peer);
+            goLoad.fill(peer);
         }
-        if (isRestarted || isAfterRestart) {
+        if (measuresRestart || restartsBeforeRound) {
             peers.forEach(PeerCluster::stop);
         } else {
             warmUp(peers, Case.UPDATES, warmUpSeconds);
         }
     }
 
-    private String withSize(String title) {
-        return title + ", values of " + load.valueBytes() + " bytes";
+    private String withValueSize(String title) {
+        return title + ", values of " + goLoad.valueBytes() + " bytes";
     }
 
     private void warmUp(List<PeerCluster> peers, Case loadCase, int forSeconds)
@@ -301,15 +310,15 @@ final class GoClientCommand extends PeerMeasurement {
         if (forSeconds > 0) {
             for (PeerCluster peer : peers) {
                 progress(loadCase.title + ": " + peer.name() + " warms up");
-                var _ = load.measure(peer, loadCase, forSeconds);
+                var _ = goLoad.measure(peer, loadCase, forSeconds);
             }
         }
     }
 
-    private GoLoad.Round afterRestart(PeerCluster peer, Case loadCase)
+    private GoLoad.Round measureAfterRestart(PeerCluster peer, Case loadCase)
             throws IOException, InterruptedException {
         peer.startAgain();
-        GoLoad.Round round = round(peer, loadCase, SINCE_SECONDS_MAX);
+        GoLoad.Round round = measureRound(peer, loadCase, SINCE_SECONDS_MAX);
         peer.stop();
         return round;
     }
@@ -321,9 +330,9 @@ final class GoClientCommand extends PeerMeasurement {
      * @param sinceSeconds how far {@code ctl doctor} may look back without finding the calls of
      *     other loads
      */
-    private GoLoad.Round round(PeerCluster peer, Case loadCase, int sinceSeconds)
+    private GoLoad.Round measureRound(PeerCluster peer, Case loadCase, int sinceSeconds)
             throws IOException, InterruptedException {
-        GoLoad.Round round = load.measure(peer, loadCase, seconds);
+        GoLoad.Round round = goLoad.measure(peer, loadCase, seconds);
         if (doctor != null && peer.name().equals(peerFlags.names().getLast())) {
             int since = Math.clamp(sinceSeconds, SINCE_SECONDS_MIN, SINCE_SECONDS_MAX);
             String[] request = {"doctor", "--slow-calls", "--since=" + since + "s"};
@@ -331,22 +340,23 @@ final class GoClientCommand extends PeerMeasurement {
                 String causes = doctor.run(peer.clientUrls(), peer.certificate(), request);
                 print("slow calls, " + loadCase.title + "\n" + causes);
             } catch (IOException e) {
-                // The figures have taken minutes, and are right without the causes.
+                // Do not fail: the measurement has taken minutes, and is valid without the
+                // diagnosis.
                 progress("--slow-calls: " + e.getMessage());
             }
         }
         return round;
     }
 
-    private Restart restart(PeerCluster peer) throws IOException, InterruptedException {
+    private Restart measureRestart(PeerCluster peer) throws IOException, InterruptedException {
         long start = System.nanoTime();
         peer.startAgain();
         double readySeconds = (System.nanoTime() - start) / 1e9;
         double cpuSeconds = peer.cpuSeconds();
-        GoLoad.Round pages = load.measure(peer, Case.PAGES, seconds);
-        GoLoad.Round updates = load.measure(peer, Case.QUIET, seconds);
+        GoLoad.Round pages = goLoad.measure(peer, Case.PAGES, seconds);
+        GoLoad.Round updates = goLoad.measure(peer, Case.QUIET, seconds);
         double beforeIdle = peer.cpuSeconds();
-        runFor(Duration.ofSeconds(seconds));
+        sleep(Duration.ofSeconds(seconds));
         double idlePercent = 100 * (peer.cpuSeconds() - beforeIdle) / seconds;
         peer.stop();
         return new Restart(readySeconds, cpuSeconds, pages, updates, idlePercent);

@@ -19,7 +19,7 @@ import java.util.Objects;
 /**
  * Runs go-load (src/main/go), which calls a cluster with etcd's Go client.
  *
- * @param valueBytes size of a value, unless a load has its own
+ * @param valueBytes size of a value, unless the flags of a {@link Case} set another
  * @param isNice whether go-load runs at the lowest priority
  */
 public record GoLoad(Path program, int valueBytes, boolean isNice) {
@@ -52,28 +52,26 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     }
 
     /**
-     * The figures of one server in one round. CPU time, switches and memory are those of all
-     * members.
-     *
-     * @param cpuMicros CPU time per call
-     * @param switches context switches per call
+     * The results of one run of go-load against one cluster. CPU time, context switches and memory
+     * are the sums of all members.
      */
     record Round(
             double perSecond,
             double p50Millis,
             double p99Millis,
             double p999Millis,
-            double cpuMicros,
-            double switches,
+            double cpuMicrosPerCall,
+            double contextSwitchesPerCall,
             double anonymousMegabytes) {
         static final List<Figure<Round>> FIGURES =
                 List.of(
-                        new Figure<>("calls per second", Round::perSecond, /* isRate= */ true),
+                        new Figure<>(
+                                "calls per second", Round::perSecond, /* isHigherBetter= */ true),
                         new Figure<>("latency p50, ms", Round::p50Millis),
                         new Figure<>("latency p99, ms", Round::p99Millis),
                         new Figure<>("latency p99.9, ms", Round::p999Millis),
-                        new Figure<>("CPU per call, microseconds", Round::cpuMicros),
-                        new Figure<>("context switches per call", Round::switches),
+                        new Figure<>("CPU per call, microseconds", Round::cpuMicrosPerCall),
+                        new Figure<>("context switches per call", Round::contextSwitchesPerCall),
                         new Figure<>("anonymous, MB", Round::anonymousMegabytes));
     }
 
@@ -96,48 +94,48 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     }
 
     /** Writes each key once. */
-    public void fill(PeerCluster peer) throws IOException, InterruptedException {
-        var _ = run(peer, "-work fill -clients 64");
+    public void fill(PeerCluster cluster) throws IOException, InterruptedException {
+        var _ = run(cluster, "-work fill -clients 64");
     }
 
-    Round measure(PeerCluster peer, Case load, int seconds)
+    Round measure(PeerCluster cluster, Case load, int seconds)
             throws IOException, InterruptedException {
-        return measure(peer, load.flags, seconds);
+        return measure(cluster, load.flags, seconds);
     }
 
-    Round measure(PeerCluster peer, String flags, int seconds)
+    Round measure(PeerCluster cluster, String flags, int seconds)
             throws IOException, InterruptedException {
-        return run(peer, flags + " -seconds " + seconds);
+        return run(cluster, flags + " -seconds " + seconds);
     }
 
     /** Starts go-load with flags that are separated by spaces. The caller must end the process. */
-    public Process start(PeerCluster peer, String flags) throws IOException {
-        return new ProcessBuilder(command(peer, flags)).redirectError(Redirect.INHERIT).start();
+    public Process start(PeerCluster cluster, String flags) throws IOException {
+        return new ProcessBuilder(command(cluster, flags)).redirectError(Redirect.INHERIT).start();
     }
 
     /**
      * Runs go-load to its end. Its result line has the number of calls, the seconds that they took
      * in all, and the p50 and p99 in milliseconds. The next line has the p99.9.
      */
-    private Round run(PeerCluster peer, String flags) throws IOException, InterruptedException {
-        Process process = start(peer, flags);
+    private Round run(PeerCluster cluster, String flags) throws IOException, InterruptedException {
+        Process process = start(cluster, flags);
         try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
             // The handshakes come before the first line, so their CPU time does not count.
             boolean isStarted = STARTED.equals(output.readLine());
-            double cpuBefore = peer.cpuSeconds();
-            ContextSwitches switches = new ContextSwitches(peer.pids());
+            double cpuBefore = cluster.cpuSeconds();
+            ContextSwitches switches = new ContextSwitches(cluster.pids());
             String result;
             double cpuSeconds;
             // The switches are counted until this block closes the counter.
             try (switches) {
                 result = output.readLine();
-                cpuSeconds = peer.cpuSeconds() - cpuBefore;
+                cpuSeconds = cluster.cpuSeconds() - cpuBefore;
             }
             // A go-load that was built for an earlier release does not print this line.
             String p999 = Objects.requireNonNullElse(output.readLine(), "");
             if (process.waitFor() != 0) {
                 throw new IOException(
-                        "%s %s failed against %s".formatted(program, flags, peer.name()));
+                        "%s %s failed against %s".formatted(program, flags, cluster.name()));
             }
             if (!isStarted || result == null || !result.matches("\\d+( \\d+\\.\\d+){3}")) {
                 throw new IOException(program + " does not print what go-load prints");
@@ -151,18 +149,18 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
                     p999.matches("\\d+\\.\\d+") ? Double.parseDouble(p999) : Double.NaN,
                     cpuSeconds * 1e6 / calls,
                     switches.all().total() / calls,
-                    peer.anonymousBytes() / 1e6);
+                    cluster.anonymousBytes() / 1e6);
         } finally {
             process.destroyForcibly();
         }
     }
 
-    private List<String> command(PeerCluster peer, String flags) {
+    private List<String> command(PeerCluster cluster, String flags) {
         List<String> words = new ArrayList<>(isNice ? List.of("nice", "-n", "19") : List.of());
         words.add(program.toAbsolutePath().toString());
-        words.add("-endpoints=" + String.join(",", peer.clientUrls()));
+        words.add("-endpoints=" + String.join(",", cluster.clientUrls()));
         words.add("-size=" + valueBytes);
-        LoopbackCertificate tls = peer.certificate();
+        LoopbackCertificate tls = cluster.certificate();
         if (tls != null) {
             words.add("-cert=" + tls.certificate());
             words.add("-key=" + tls.key());

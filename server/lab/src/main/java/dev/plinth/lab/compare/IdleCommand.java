@@ -17,7 +17,7 @@ import java.util.Map;
 
 /**
  * {@code bench idle}: measures the memory of a member that has just started and has no data and no
- * clients.
+ * clients. A <em>peer</em> is one of the servers that are compared.
  */
 final class IdleCommand extends PeerMeasurement {
     private static final List<Figure<Resident>> FIGURES =
@@ -38,7 +38,7 @@ final class IdleCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "idle",
                         "Measures the memory of a member that has just started",
                         """
@@ -49,7 +49,7 @@ final class IdleCommand extends PeerMeasurement {
         command.flags(
                 Flag.count("rounds", 5, "Measured rounds"),
                 Flag.count("seconds", 5, "How long to wait once all are ready"));
-        return runs(command, console, IdleCommand::new);
+        return withMeasurement(command, console, IdleCommand::new);
     }
 
     @Override
@@ -57,8 +57,8 @@ final class IdleCommand extends PeerMeasurement {
         Map<String, List<Resident>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
             progress("round " + round + " of " + rounds);
-            try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
-                runFor(Duration.ofSeconds(seconds));
+            try (PeerFlags.RunningPeers running = peerFlags.startAll(/* members= */ 1)) {
+                sleep(Duration.ofSeconds(seconds));
                 for (PeerCluster peer : running.peers()) {
                     results.computeIfAbsent(peer.name(), _ -> new ArrayList<>())
                             .add(Resident.of(peer.members().getFirst()));

@@ -8,7 +8,7 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.conditions.Conditions;
-import dev.plinth.lab.conditions.RunningCluster;
+import dev.plinth.lab.conditions.ExistingClusterFlags;
 import dev.plinth.lab.kubernetes.ClusterLoad;
 import dev.plinth.lab.kubernetes.RequestTimes;
 import dev.plinth.lab.tables.Rounds;
@@ -23,9 +23,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code bench kubernetes}: measures servers under the load of a Kubernetes cluster. It measures
- * either peers, which are servers to compare that this command starts, or one cluster that is
- * running already.
+ * {@code bench kubernetes}: measures servers under the load of a Kubernetes cluster. It either
+ * starts the servers to compare, or measures one cluster that is running already. A <em>peer</em>
+ * here is one of the compared programs, such as etcd, and not a raft peer.
  */
 final class KubernetesCommand extends PeerMeasurement {
     // Kubernetes' objective: 99 % of the writes take less than a second.
@@ -35,10 +35,10 @@ final class KubernetesCommand extends PeerMeasurement {
     /** Keeps the load's keys apart from those of a real API server. */
     private static final Bytes NAMESPACE = Bytes.of("plinth-bench");
 
-    /** The servers to start; none if the command measures {@link #running} instead. */
+    /** The servers to start; none if the command measures {@link #existingCluster} instead. */
     private final PeerFlags peerFlags;
 
-    private final @Nullable RunningCluster running;
+    private final @Nullable ExistingClusterFlags existingCluster;
     private final Conditions conditions;
     private final int nodes;
     private final int watchers;
@@ -48,10 +48,13 @@ final class KubernetesCommand extends PeerMeasurement {
 
     private KubernetesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        requireOneTarget(flags);
+        requirePeersOrEndpoints(flags);
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
-        running = isGiven(RunningCluster.ENDPOINTS, flags) ? new RunningCluster(flags) : null;
+        existingCluster =
+                isGiven(ExistingClusterFlags.ENDPOINTS, flags)
+                        ? new ExistingClusterFlags(flags)
+                        : null;
         nodes = flags.count("nodes", /* min= */ 1);
         watchers = flags.count("watchers", /* min= */ 0);
         members = flags.count("members", /* min= */ 1);
@@ -63,21 +66,21 @@ final class KubernetesCommand extends PeerMeasurement {
         return flags.isGiven(flag.name());
     }
 
-    private static void requireOneTarget(ParsedFlags flags) throws CommandFailure {
+    private static void requirePeersOrEndpoints(ParsedFlags flags) throws CommandFailure {
         boolean startsPeers = isGiven(PeerFlags.PEER, flags);
-        if (startsPeers == isGiven(RunningCluster.ENDPOINTS, flags)) {
+        if (startsPeers == isGiven(ExistingClusterFlags.ENDPOINTS, flags)) {
             throw new CommandFailure(
                     "either --peer or --endpoints is needed: servers to start, or a running cluster");
         }
         if (!startsPeers && isGiven(PeerFlags.DIR, flags)) {
             throw new CommandFailure("--dir needs --peer");
         }
-        for (Flag flag : Conditions.flags(/* isSecure= */ true)) {
+        for (Flag flag : Conditions.flags(/* isTlsDefault= */ true)) {
             if (!startsPeers && isGiven(flag, flags)) {
                 throw new CommandFailure("--" + flag.name() + " needs --peer");
             }
         }
-        for (Flag flag : RunningCluster.TLS) {
+        for (Flag flag : ExistingClusterFlags.TLS_FLAGS) {
             if (startsPeers && isGiven(flag, flags)) {
                 throw new CommandFailure("--" + flag.name() + " needs --endpoints");
             }
@@ -107,9 +110,9 @@ final class KubernetesCommand extends PeerMeasurement {
                                   plinth bench kubernetes --nodes 5000 --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'
                                   plinth bench kubernetes --nodes 1000 --endpoints 10.0.0.1:2379,10.0.0.2:2379\
                                 """)
-                        .flags(PeerFlags.PEER, PeerFlags.DIR, RunningCluster.ENDPOINTS)
-                        .flags(RunningCluster.TLS.toArray(Flag[]::new))
-                        .flags(Conditions.flags(/* isSecure= */ true))
+                        .flags(PeerFlags.PEER, PeerFlags.DIR, ExistingClusterFlags.ENDPOINTS)
+                        .flags(ExistingClusterFlags.TLS_FLAGS.toArray(Flag[]::new))
+                        .flags(Conditions.flags(/* isTlsDefault= */ true))
                         .flags(
                                 Flag.count("nodes", 1000, "Nodes of the Kubernetes cluster"),
                                 Flag.count(
@@ -119,7 +122,7 @@ final class KubernetesCommand extends PeerMeasurement {
                                 Flag.count("members", 1, "Members that are started of each peer"),
                                 Flag.count("rounds", 3, "Measured rounds, after one to warm up"),
                                 Flag.count("seconds", 20, "Length of a round"));
-        return runs(command, console, KubernetesCommand::new);
+        return withMeasurement(command, console, KubernetesCommand::new);
     }
 
     /**
@@ -127,38 +130,38 @@ final class KubernetesCommand extends PeerMeasurement {
      *
      * @param peer the members' processes; null for a cluster that this command has not started
      */
-    private record Measured(String name, @Nullable PeerCluster peer, ClusterLoad load) {}
+    private record Target(String name, @Nullable PeerCluster peer, ClusterLoad load) {}
 
     @Override
     protected void run() throws IOException, InterruptedException, CommandFailure {
-        if (running == null) {
+        if (existingCluster == null) {
             measurePeers();
         } else {
-            measureRunning(running);
+            measureExisting(existingCluster);
         }
     }
 
     private void measurePeers() throws IOException, InterruptedException {
-        List<Measured> all = new ArrayList<>();
+        List<Target> targets = new ArrayList<>();
         Map<String, List<KubernetesRound>> results;
-        try (PeerFlags.Running started = peerFlags.startAll(members)) {
+        try (PeerFlags.RunningPeers started = peerFlags.startAll(members)) {
             try {
                 for (PeerCluster peer : started.peers()) {
                     ClusterLoad load = newLoad(peer::connect);
-                    all.add(new Measured(peer.name(), peer, load));
+                    targets.add(new Target(peer.name(), peer, load));
                 }
-                results = measure(all);
+                results = measure(targets);
             } finally {
-                all.forEach(each -> each.load().close());
+                targets.forEach(each -> each.load().close());
             }
         }
         report(results);
     }
 
-    private void measureRunning(RunningCluster cluster)
+    private void measureExisting(ExistingClusterFlags cluster)
             throws IOException, InterruptedException, CommandFailure {
         try (ClusterLoad load = newLoad(() -> cluster.connect().namespace(NAMESPACE))) {
-            List<Measured> one = List.of(new Measured("cluster", /* peer= */ null, load));
+            List<Target> one = List.of(new Target("cluster", /* peer= */ null, load));
             // Delete the keys that an earlier run has left behind if it was killed.
             load.clear();
             Map<String, List<KubernetesRound>> results;
@@ -178,16 +181,16 @@ final class KubernetesCommand extends PeerMeasurement {
                 new SystemClock(), RandomGenerator.getDefault(), nodes, watchers, connect);
     }
 
-    private Map<String, List<KubernetesRound>> measure(List<Measured> all)
+    private Map<String, List<KubernetesRound>> measure(List<Target> targets)
             throws IOException, InterruptedException {
-        for (Measured each : all) {
+        for (Target each : targets) {
             progress(each.name() + ": creates " + nodes + " nodes and their pods");
             each.load().fill();
         }
         return Rounds.measureAfterWarmUp(
                 rounds,
-                all,
-                Measured::name,
+                targets,
+                Target::name,
                 (each, round) -> {
                     progress(
                             round.isWarmUp()
@@ -197,16 +200,16 @@ final class KubernetesCommand extends PeerMeasurement {
                 });
     }
 
-    private KubernetesRound measureOnce(Measured each) throws IOException, InterruptedException {
-        PeerCluster peer = each.peer();
+    private KubernetesRound measureOnce(Target target) throws IOException, InterruptedException {
+        PeerCluster peer = target.peer();
         if (peer == null) {
             // Do not compact: others may need the history of this cluster.
-            return new KubernetesRound(each.load().run(seconds), seconds, Double.NaN, Double.NaN);
+            return new KubernetesRound(target.load().run(seconds), seconds, Double.NaN, Double.NaN);
         }
         double cpuBefore = peer.cpuSeconds();
-        RequestTimes times = each.load().run(seconds);
+        RequestTimes times = target.load().run(seconds);
         double cpuSeconds = peer.cpuSeconds() - cpuBefore;
-        each.load().compact();
+        target.load().compact();
         return new KubernetesRound(times, seconds, cpuSeconds, peer.anonymousBytes());
     }
 
@@ -215,7 +218,7 @@ final class KubernetesCommand extends PeerMeasurement {
                 String.format(Locale.ROOT, "%,d nodes, %d rounds of %d s", nodes, rounds, seconds);
         title += members == 1 ? "" : ", " + members + " members";
         print(
-                running == null ? title + conditions.title() : title,
+                existingCluster == null ? title + conditions.titleSuffix() : title,
                 KubernetesRound.FIGURES,
                 results);
         results.forEach((name, measured) -> print(name + ": " + verdict(measured)));
@@ -226,7 +229,7 @@ final class KubernetesCommand extends PeerMeasurement {
         double worst = 0;
         long failures = 0;
         for (KubernetesRound round : measured) {
-            worst = Math.max(worst, round.times().writeMillisAt(OBJECTIVE_PERCENT));
+            worst = Math.max(worst, round.times().writePercentileMillis(OBJECTIVE_PERCENT));
             failures += round.times().failures();
         }
         return String.format(

@@ -22,12 +22,14 @@ record KubernetesRound(RequestTimes times, int seconds, double cpuSeconds, doubl
         figures.add(
                 new Figure<>(
                         "writes per second",
-                        round -> (double) round.times.writes() / round.seconds));
+                        round -> (double) round.times.writeCount() / round.seconds));
         figures.add(new Figure<>("failed requests", round -> round.times.failures()));
-        figures.add(new Figure<>("write p50, ms", round -> round.times.writeMillisAt(50)));
-        figures.add(new Figure<>("write p99, ms", round -> round.times.writeMillisAt(99)));
-        figures.add(new Figure<>("write p99.9, ms", round -> round.times.writeMillisAt(99.9)));
-        figures.add(new Figure<>("longest write, ms", round -> round.times.writeMillisAt(100)));
+        figures.add(new Figure<>("write p50, ms", round -> round.times.writePercentileMillis(50)));
+        figures.add(new Figure<>("write p99, ms", round -> round.times.writePercentileMillis(99)));
+        figures.add(
+                new Figure<>("write p99.9, ms", round -> round.times.writePercentileMillis(99.9)));
+        figures.add(
+                new Figure<>("longest write, ms", round -> round.times.writePercentileMillis(100)));
         figures.add(p99("node lease p99, ms", Kind.NODE_LEASE));
         figures.add(p99("node status p99, ms", Kind.NODE_STATUS));
         figures.add(p99("creation p99, ms", Kind.CREATION));
@@ -40,12 +42,12 @@ record KubernetesRound(RequestTimes times, int seconds, double cpuSeconds, doubl
         figures.add(
                 new Figure<>(
                         "CPU s per 10,000 writes",
-                        round -> round.cpuSeconds * 10_000 / round.times.writes()));
+                        round -> round.cpuSeconds * 10_000 / round.times.writeCount()));
         figures.add(new Figure<>("anonymous memory, MB", round -> round.anonymousBytes / 1e6));
         return figures;
     }
 
     private static Figure<KubernetesRound> p99(String name, Kind kind) {
-        return new Figure<>(name, round -> round.times.millisAt(kind, 99));
+        return new Figure<>(name, round -> round.times.percentileMillis(kind, 99));
     }
 }

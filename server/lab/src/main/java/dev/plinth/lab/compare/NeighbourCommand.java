@@ -25,16 +25,16 @@ import java.util.concurrent.Future;
  * keeps.
  */
 final class NeighbourCommand extends PeerMeasurement {
-    /** The flags of go-load for the polite client. */
-    private static final String POLITE = "-work update -clients 8 -rate 50 -prefix /polite/";
+    /** The flags for the polite client. {@link GoLoad} passes them to its load generator. */
+    private static final String POLITE_FLAGS = "-work update -clients 8 -rate 50 -prefix /polite/";
 
     /** The hog begins this much earlier than the polite client, and ends this much later. */
     private static final int MARGIN_SECONDS = 1;
 
-    // The target: beside the hog, the polite client's p99 is at most 15 ms or 5 times its p99
-    // alone, whichever is more, and the hog keeps 80 % of its rate.
+    // The target has two parts. Beside the hog, the polite client's p99 is at most 15 ms, or at
+    // most 5 times as high as without the hog. And the hog keeps 80 % of its rate.
     private static final double P99_MILLIS_MAX = 15;
-    private static final double P99_TIMES_MAX = 5;
+    private static final double P99_FACTOR_MAX = 5;
     private static final double KEPT_PERCENT_MIN = 80;
 
     private enum Hog {
@@ -54,27 +54,29 @@ final class NeighbourCommand extends PeerMeasurement {
     /** The results of both clients, each alone and beside the other. */
     private record Round(
             GoLoad.Round politeAlone,
-            GoLoad.Round polite,
+            GoLoad.Round politeWithHog,
             GoLoad.Round hogAlone,
-            GoLoad.Round hog) {
+            GoLoad.Round hogWithPolite) {
         static final List<Figure<Round>> FIGURES =
                 List.of(
                         new Figure<>("polite alone: p99, ms", r -> r.politeAlone.p99Millis()),
-                        new Figure<>("beside the hog: p50, ms", r -> r.polite.p50Millis()),
-                        new Figure<>("beside the hog: p99, ms", r -> r.polite.p99Millis()),
+                        new Figure<>("beside the hog: p50, ms", r -> r.politeWithHog.p50Millis()),
+                        new Figure<>("beside the hog: p99, ms", r -> r.politeWithHog.p99Millis()),
                         new Figure<>(
                                 "hog alone: calls per second",
                                 r -> r.hogAlone.perSecond(),
-                                /* isRate= */ true),
-                        new Figure<>("hog keeps, %", Round::keptPercent, /* isRate= */ true));
+                                /* isHigherBetter= */ true),
+                        new Figure<>(
+                                "hog keeps, %", Round::keptPercent, /* isHigherBetter= */ true));
 
         double keptPercent() {
-            return 100 * hog.perSecond() / hogAlone.perSecond();
+            return 100 * hogWithPolite.perSecond() / hogAlone.perSecond();
         }
 
         boolean meetsTarget() {
-            double most = Math.max(P99_MILLIS_MAX, P99_TIMES_MAX * politeAlone.p99Millis());
-            return polite.p99Millis() <= most && keptPercent() >= KEPT_PERCENT_MIN;
+            double p99LimitMillis =
+                    Math.max(P99_MILLIS_MAX, P99_FACTOR_MAX * politeAlone.p99Millis());
+            return politeWithHog.p99Millis() <= p99LimitMillis && keptPercent() >= KEPT_PERCENT_MIN;
         }
     }
 
@@ -93,7 +95,7 @@ final class NeighbourCommand extends PeerMeasurement {
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.raiseQuota();
         load = GoLoad.of(flags, /* valueBytes= */ 4096);
-        hogs = flags.choices("hog", Hog.values(), PeerMeasurement::word);
+        hogs = flags.choices("hog", Hog.values(), PeerMeasurement::flagValue);
         members = flags.count("members", /* min= */ 1);
         rounds = flags.count("rounds", /* min= */ 1);
         seconds = flags.count("seconds", /* min= */ 1);
@@ -102,7 +104,7 @@ final class NeighbourCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "neighbour",
                         "Measures how much a greedy client slows down a polite one",
                         """
@@ -111,7 +113,7 @@ final class NeighbourCommand extends PeerMeasurement {
                         machine. Each round starts a new cluster. The target is a p99 of at most 15 ms, or five
                         times the p99 alone, while the hog keeps 80 % of its rate.
                         """);
-        command.flags(Conditions.flags(/* isSecure= */ false))
+        command.flags(Conditions.flags(/* isTlsDefault= */ false))
                 .flags(
                         GoLoad.PROGRAM,
                         Flag.texts("hog", "lists,large,small", "Hogs to measure"),
@@ -119,7 +121,7 @@ final class NeighbourCommand extends PeerMeasurement {
                         Flag.count("rounds", 3, "Measured rounds"),
                         Flag.count("seconds", 6, "How long the polite client is measured"),
                         Flag.count("warm-up-seconds", 5, "Updates before each round"));
-        return runs(command, console, NeighbourCommand::new);
+        return withMeasurement(command, console, NeighbourCommand::new);
     }
 
     @Override
@@ -132,13 +134,13 @@ final class NeighbourCommand extends PeerMeasurement {
                             name -> name,
                             (name, round) -> {
                                 progress(hog.title, round, name);
-                                try (PeerFlags.Running running =
+                                try (PeerFlags.RunningPeers running =
                                         peerFlags.startAlone(name, members)) {
-                                    return measure(running.only(), hog);
+                                    return measure(running.onlyPeer(), hog);
                                 }
                             });
             print(
-                    "beside " + hog.title + ", " + membersText(members) + conditions.title(),
+                    "beside " + hog.title + ", " + membersText(members) + conditions.titleSuffix(),
                     Round.FIGURES,
                     results);
             results.forEach((name, all) ->
@@ -157,16 +159,19 @@ final class NeighbourCommand extends PeerMeasurement {
         if (warmUpSeconds > 0) {
             var _ = load.measure(peer, GoLoad.Case.UPDATES, warmUpSeconds);
         }
-        GoLoad.Round politeAlone = load.measure(peer, POLITE, seconds);
-        GoLoad greedy = load.atLowestPriority();
-        GoLoad.Round hogAlone = greedy.measure(peer, hog.flags, seconds);
+        GoLoad.Round politeAlone = load.measure(peer, POLITE_FLAGS, seconds);
+        GoLoad hogLoad = load.atLowestPriority();
+        GoLoad.Round hogAlone = hogLoad.measure(peer, hog.flags, seconds);
         try (ExecutorService thread = Executors.newSingleThreadExecutor()) {
-            Future<GoLoad.Round> beside =
+            Future<GoLoad.Round> hogWithPolite =
                     thread.submit(
-                            () -> greedy.measure(peer, hog.flags, seconds + 2 * MARGIN_SECONDS));
-            runFor(Duration.ofSeconds(MARGIN_SECONDS));
+                            () -> hogLoad.measure(peer, hog.flags, seconds + 2 * MARGIN_SECONDS));
+            sleep(Duration.ofSeconds(MARGIN_SECONDS));
             return new Round(
-                    politeAlone, load.measure(peer, POLITE, seconds), hogAlone, beside.get());
+                    politeAlone,
+                    load.measure(peer, POLITE_FLAGS, seconds),
+                    hogAlone,
+                    hogWithPolite.get());
         } catch (ExecutionException e) {
             throw new IOException(e.getCause() == null ? null : e.getCause().getMessage(), e);
         }

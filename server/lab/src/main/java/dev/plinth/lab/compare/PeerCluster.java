@@ -27,36 +27,37 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerCluster implements AutoCloseable {
     /**
-     * One port for clients, one for the other members, and one for the delayed link that forwards
-     * to the second port.
+     * One port for clients, one for the other members, and one for {@link DelayedLinks}, a proxy
+     * that adds network latency in front of the second port.
      */
     private static final int PORTS_PER_MEMBER = 3;
 
-    static final int STATUS_LIMIT_SECONDS = 30;
+    static final int STATUS_TIMEOUT_SECONDS = 30;
     private static final long RETRY_MILLIS = 250;
 
     private final String name;
     private final List<PeerProcess> members = new ArrayList<>();
     private final List<ResourceLimits> limits = new ArrayList<>();
     private final FreePorts ports;
-    private final Path logs;
-    private final Path folder;
+    private final Path logFolder;
+    private final Path dataFolder;
     private final Conditions conditions;
     private final ProcessReaper reaper;
-    private boolean hasOwnHosts;
+    private boolean hasAddressPerMember;
     private List<String> command = List.of();
-    private @Nullable DelayedLinks links;
+    private @Nullable DelayedLinks delayedLinks;
     private @Nullable LoopbackCertificate certificate;
     private @Nullable SslContext clientTls;
 
-    private PeerCluster(String name, FreePorts ports, Path logs, Path folder, Conditions conditions)
+    private PeerCluster(
+            String name, FreePorts ports, Path logFolder, Path dataFolder, Conditions conditions)
             throws IOException {
         this.reaper = new ProcessReaper();
-        this.folder = folder;
+        this.dataFolder = dataFolder;
         this.conditions = conditions;
         this.name = name;
         this.ports = ports;
-        this.logs = logs;
+        this.logFolder = logFolder;
     }
 
     /** A figure of a member, to be added up. */
@@ -70,19 +71,19 @@ public final class PeerCluster implements AutoCloseable {
      *
      * @param command starts a member; its words are separated by spaces
      * @param folder for the data directories of the members
-     * @throws IOException with the end of the log of a member that does not start
+     * @throws IOException if a member does not start. The message has the last lines of its log
      */
     static PeerCluster start(
             String name, String command, Path folder, int members, Conditions conditions)
             throws IOException, InterruptedException {
-        return start(name, command, folder, members, conditions, /* hasOwnHosts= */ false);
+        return start(name, command, folder, members, conditions, /* hasAddressPerMember= */ false);
     }
 
     /**
      * Starts a new cluster like the method above.
      *
-     * @param hasOwnHosts gives each member a loopback address of its own, which does not work with
-     *     TLS or delayed links
+     * @param hasAddressPerMember gives each member a loopback address of its own, which does not
+     *     work with TLS or delayed links
      */
     static PeerCluster start(
             String name,
@@ -90,20 +91,21 @@ public final class PeerCluster implements AutoCloseable {
             Path folder,
             int members,
             Conditions conditions,
-            boolean hasOwnHosts)
+            boolean hasAddressPerMember)
             throws IOException, InterruptedException {
         // The extra ports are for addReplica.
         FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * (members + 1));
-        // In memory, so that a server's log does not count as bytes that it wrote to the disk.
+        // Keep the servers' text logs in memory, so that they do not count as bytes written to the
+        // disk.
         Path memory = Path.of("/dev/shm");
         Path logs =
                 Files.createTempDirectory(
                         Files.isWritable(memory) ? memory : folder, "plinth-bench-");
         PeerCluster cluster = new PeerCluster(name, ports, logs, folder, conditions);
-        cluster.hasOwnHosts = hasOwnHosts;
+        cluster.hasAddressPerMember = hasAddressPerMember;
         try {
             cluster.prepare(members);
-            cluster.launch(List.of(command.strip().split("\\s+")));
+            cluster.launchAll(List.of(command.strip().split("\\s+")));
             PeerProcess.awaitReady(cluster.members);
             return cluster;
         } catch (IOException | InterruptedException | RuntimeException e) {
@@ -114,11 +116,11 @@ public final class PeerCluster implements AutoCloseable {
 
     private void prepare(int count) throws IOException {
         if (conditions.isSecure()) {
-            certificate = LoopbackCertificate.make(logs);
+            certificate = LoopbackCertificate.make(logFolder);
             clientTls = certificate.clientContext();
         }
         if (!conditions.roundTrip().isZero()) {
-            links = new DelayedLinks(conditions.roundTrip());
+            delayedLinks = new DelayedLinks(conditions.roundTrip());
         }
         for (int i = 0; i < count; i++) {
             prepareMember();
@@ -130,25 +132,25 @@ public final class PeerCluster implements AutoCloseable {
         int clientPort = ports.get(PORTS_PER_MEMBER * i);
         // The member listens for other members at clientPort + 1. A delayed link listens at
         // clientPort + 2.
-        int advertised = clientPort + (links == null ? 1 : 2);
-        if (links != null) {
-            links.forward(advertised, clientPort + 1);
+        int advertisedPeerPort = clientPort + (delayedLinks == null ? 1 : 2);
+        if (delayedLinks != null) {
+            delayedLinks.forward(advertisedPeerPort, clientPort + 1);
         }
-        String host = "127.0.0." + (hasOwnHosts ? i + 1 : 1);
+        String host = "127.0.0." + (hasAddressPerMember ? i + 1 : 1);
         members.add(
                 new PeerProcess(
                         name,
                         i + 1,
-                        folder,
-                        logs,
+                        dataFolder,
+                        logFolder,
                         host,
                         clientPort,
-                        advertised,
+                        advertisedPeerPort,
                         clientTls,
                         reaper));
         limits.add(
                 ResourceLimits.create(
-                        ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
+                        ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(dataFolder)));
     }
 
     /**
@@ -156,10 +158,10 @@ public final class PeerCluster implements AutoCloseable {
      * This works only once, and not with TLS.
      */
     PeerProcess addReplica() throws IOException, InterruptedException {
-        String leader = leader();
+        String leader = leaderEndpoint();
         prepareMember();
         PeerProcess replica = members.getLast();
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(STATUS_LIMIT_SECONDS);
+        long deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(STATUS_TIMEOUT_SECONDS);
         try (PlinthClient client = PlinthClient.builder(leader).build()) {
             while (true) {
                 try {
@@ -167,7 +169,7 @@ public final class PeerCluster implements AutoCloseable {
                     break;
                 } catch (EtcdException e) {
                     // A cluster refuses changes until its members have been connected for a while.
-                    if (System.nanoTime() - end > 0) {
+                    if (System.nanoTime() - deadlineNanos > 0) {
                         throw new IOException(name + " takes no learner: " + e.getMessage(), e);
                     }
                     Thread.sleep(RETRY_MILLIS);
@@ -179,7 +181,7 @@ public final class PeerCluster implements AutoCloseable {
         return replica;
     }
 
-    private void launch(List<String> words) throws IOException {
+    private void launchAll(List<String> words) throws IOException {
         command = words;
         for (PeerProcess member : members) {
             launch(member);
@@ -194,7 +196,7 @@ public final class PeerCluster implements AutoCloseable {
         if (certificate != null) {
             flags.addAll(certificate.memberFlags());
         }
-        member.start(limits.get(members.indexOf(member)).apply(command), members, flags);
+        member.start(limits.get(members.indexOf(member)).wrapCommand(command), members, flags);
     }
 
     String name() {
@@ -244,23 +246,23 @@ public final class PeerCluster implements AutoCloseable {
     /**
      * The leader's endpoint for clients.
      *
-     * @throws IOException if no member knows one
+     * @throws IOException if no member is the leader
      */
-    String leader() throws IOException {
+    String leaderEndpoint() throws IOException {
         return leadingMember().endpoint();
     }
 
     /**
      * Asks the members which of them leads.
      *
-     * @throws IOException if no member knows one
+     * @throws IOException if no member is the leader
      */
     PeerProcess leadingMember() throws IOException {
         if (members.size() == 1) {
             return members.getFirst();
         }
         for (PeerProcess member : members) {
-            StatusResponse status = member.status(STATUS_LIMIT_SECONDS);
+            StatusResponse status = member.status(STATUS_TIMEOUT_SECONDS);
             if (status.getLeader() == status.getHeader().getMemberId()) {
                 return member;
             }
@@ -284,7 +286,7 @@ public final class PeerCluster implements AutoCloseable {
 
     /** The leader's status, with its revision and the size of its database. */
     StatusResponse status() throws IOException {
-        return leadingMember().status(STATUS_LIMIT_SECONDS);
+        return leadingMember().status(STATUS_TIMEOUT_SECONDS);
     }
 
     /** CPU time of all members so far, user and system. */
@@ -341,13 +343,13 @@ public final class PeerCluster implements AutoCloseable {
     public void close() throws IOException {
         stop();
         reaper.close();
-        if (links != null) {
-            links.close();
+        if (delayedLinks != null) {
+            delayedLinks.close();
         }
         for (ResourceLimits each : limits) {
             each.close();
         }
         ports.close();
-        Folders.delete(logs);
+        Folders.delete(logFolder);
     }
 }

@@ -3,7 +3,10 @@ package dev.plinth.lab.compare;
 import dev.plinth.cli.Command;
 import dev.plinth.cli.Console;
 
-/** The commands of {@code plinth bench} that start the servers themselves. */
+/**
+ * The commands of {@code plinth bench} that start their own servers. In this package, a
+ * <em>peer</em> is such a server under test, such as Plinth or etcd.
+ */
 public final class PeerCommands {
     private PeerCommands() {}
 

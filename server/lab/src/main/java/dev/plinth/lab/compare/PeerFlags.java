@@ -15,9 +15,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads {@code --peer} and {@code --dir}, and starts the servers that they name. A <em>peer</em> is
- * one of the servers to compare: a name, and the command that starts a member. All comparisons of
- * {@code plinth bench} start their servers here.
+ * Reads {@code --peer} and {@code --dir}, and starts the servers that they name. Here, a
+ * <em>peer</em> is not a raft peer, but one of the server programs to compare, such as etcd or
+ * Plinth. It has a name, and a command that starts a member. All comparisons of {@code plinth
+ * bench} start their servers here.
  */
 public final class PeerFlags {
     private static final long LARGE_QUOTA_BYTES = 32L << 30;
@@ -34,11 +35,11 @@ public final class PeerFlags {
                     "Folder for the data, on the disk to measure; default is a new one in the current folder");
 
     /** The command that starts a member, by the name of the peer. */
-    private final Map<String, String> peers;
+    private final Map<String, String> commandsByName;
 
     private final @Nullable Path folder;
     private final Conditions conditions;
-    private boolean hasOwnHosts;
+    private boolean hasAddressPerMember;
 
     public PeerFlags(ParsedFlags flags) throws CommandFailure {
         this(flags, Conditions.IDEAL);
@@ -46,20 +47,20 @@ public final class PeerFlags {
 
     public PeerFlags(ParsedFlags flags, Conditions conditions) throws CommandFailure {
         this.conditions = conditions;
-        peers = commands(flags, PEER);
+        commandsByName = parseCommands(flags, PEER);
         folder = flags.path(DIR.name());
     }
 
     /** The values of a repeated flag that takes NAME=COMMAND, by name and in their order. */
-    static Map<String, String> commands(ParsedFlags flags, Flag flag) throws CommandFailure {
+    static Map<String, String> parseCommands(ParsedFlags flags, Flag flag) throws CommandFailure {
         Map<String, String> commands = new LinkedHashMap<>();
-        for (String use : flags.uses(flag.name())) {
-            int equals = use.indexOf('=');
+        for (String argument : flags.occurrences(flag.name())) {
+            int equals = argument.indexOf('=');
             if (equals <= 0) {
                 throw new CommandFailure(
-                        "--" + flag.name() + " takes NAME=COMMAND, not \"" + use + "\"");
+                        "--" + flag.name() + " takes NAME=COMMAND, not \"" + argument + "\"");
             }
-            commands.put(use.substring(0, equals), use.substring(equals + 1));
+            commands.put(argument.substring(0, equals), argument.substring(equals + 1));
         }
         return commands;
     }
@@ -69,9 +70,9 @@ public final class PeerFlags {
      *
      * @param data the temporary folder with the data directories of all members
      */
-    public record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
+    public record RunningPeers(Path data, List<PeerCluster> peers) implements AutoCloseable {
         /** The cluster of the one server that {@link #startAlone} has started. */
-        public PeerCluster only() {
+        public PeerCluster onlyPeer() {
             return peers.getFirst();
         }
 
@@ -90,7 +91,7 @@ public final class PeerFlags {
 
     /** Adds a flag to each peer's command, unless the command has it already. */
     public void addUnlessGiven(String flag, Object value) {
-        peers.replaceAll((_, command) ->
+        commandsByName.replaceAll((_, command) ->
                 command.contains(flag) ? command : command + " " + flag + "=" + value);
     }
 
@@ -108,40 +109,41 @@ public final class PeerFlags {
     }
 
     /** Sets an environment variable for all servers. The value must not contain blanks. */
-    void setVariable(String name, String value) {
-        peers.replaceAll((_, command) -> "env " + name + "=" + value + " " + command);
+    void setEnvironmentVariable(String name, String value) {
+        commandsByName.replaceAll((_, command) -> "env " + name + "=" + value + " " + command);
     }
 
     /** Gives each member a loopback address of its own, so that all can open the same port. */
-    public void separateHosts() {
-        hasOwnHosts = true;
+    public void useAddressPerMember() {
+        hasAddressPerMember = true;
     }
 
-    /** Names of the servers. Ratios refer to the first one. */
+    /** Names of the servers. The first one is the baseline for the ratios in reports. */
     public List<String> names() {
-        return List.copyOf(peers.keySet());
+        return List.copyOf(commandsByName.keySet());
     }
 
     /** The command that starts a member of this server. */
     public String command(String name) {
-        return peers.getOrDefault(name, "");
+        return commandsByName.getOrDefault(name, "");
     }
 
     /** Starts a cluster of each server, without data. */
-    Running startAll(int members) throws IOException, InterruptedException {
+    RunningPeers startAll(int members) throws IOException, InterruptedException {
         return start(names(), members);
     }
 
     /** Starts a cluster of only this server, without data. */
-    public Running startAlone(String name, int members) throws IOException, InterruptedException {
+    public RunningPeers startAlone(String name, int members)
+            throws IOException, InterruptedException {
         return start(List.of(name), members);
     }
 
-    private Running start(List<String> names, int members)
+    private RunningPeers start(List<String> names, int members)
             throws IOException, InterruptedException {
         Path parent = folder == null ? Path.of("").toAbsolutePath() : folder;
         Path data = Files.createTempDirectory(Files.createDirectories(parent), "plinth-bench-");
-        Running running = new Running(data, new ArrayList<>());
+        RunningPeers running = new RunningPeers(data, new ArrayList<>());
         try {
             for (String name : names) {
                 running.peers()
@@ -152,7 +154,7 @@ public final class PeerFlags {
                                         data,
                                         members,
                                         conditions,
-                                        hasOwnHosts));
+                                        hasAddressPerMember));
             }
             return running;
         } catch (IOException | InterruptedException | RuntimeException e) {

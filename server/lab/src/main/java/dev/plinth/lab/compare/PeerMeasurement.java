@@ -30,15 +30,15 @@ public abstract class PeerMeasurement {
 
     /** Creates a measurement from the flags of its command. */
     @FunctionalInterface
-    public interface Kind {
-        PeerMeasurement of(Console console, ParsedFlags flags) throws CommandFailure;
+    public interface Factory {
+        PeerMeasurement create(Console console, ParsedFlags flags) throws CommandFailure;
     }
 
     /**
      * Creates a command with the flags {@code --peer} and {@code --dir}, and adds an example to its
      * help.
      */
-    public static Command withPeers(String name, String summary, String help) {
+    public static Command commandWithPeerFlags(String name, String summary, String help) {
         String peers = " --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'";
         return new Command(name, summary)
                 .describe(help + "\nExample:\n  plinth bench " + name + peers)
@@ -46,21 +46,21 @@ public abstract class PeerMeasurement {
     }
 
     /**
-     * Makes the command run the measurement that {@code kind} creates. The exit code is 1 after an
-     * I/O error, and 2 after wrong usage. The command has none of the flags of the other
+     * Makes the command run the measurement that {@code factory} creates. The exit code is 1 after
+     * an I/O error, and 2 after wrong usage. The command has none of the flags of the other
      * benchmarks.
      */
-    public static Command runs(Command command, Console console, Kind kind) {
+    public static Command withMeasurement(Command command, Console console, Factory factory) {
         return command.plinthVersion()
                 .ownFlagsOnly()
                 .strict()
                 .arguments(ArgumentCount.exactly(0))
                 .does(
-                        IoAction.reporting(
+                        IoAction.withErrorReporting(
                                 "plinth bench",
                                 ToolFailure.ERROR,
                                 console,
-                                flags -> kind.of(console, flags).run()));
+                                flags -> factory.create(console, flags).run()));
     }
 
     protected abstract void run()
@@ -68,7 +68,7 @@ public abstract class PeerMeasurement {
 
     @FunctionalInterface
     interface PeerAction<T> {
-        T of(PeerCluster peer) throws IOException, InterruptedException;
+        T apply(PeerCluster peer) throws IOException, InterruptedException;
     }
 
     /**
@@ -77,7 +77,7 @@ public abstract class PeerMeasurement {
      *
      * @param what names the measurement in progress messages
      */
-    final <T> Map<String, List<T>> inRounds(
+    final <T> Map<String, List<T>> measureInRounds(
             String what, int rounds, List<PeerCluster> peers, PeerAction<T> measure)
             throws IOException, InterruptedException {
         return Rounds.measure(
@@ -86,17 +86,17 @@ public abstract class PeerMeasurement {
                 PeerCluster::name,
                 (peer, round) -> {
                     progress(what, round, peer.name());
-                    return measure.of(peer);
+                    return measure.apply(peer);
                 });
     }
 
     /** Waits while the servers and their load continue. */
-    public static void runFor(Duration time) throws InterruptedException {
+    public static void sleep(Duration time) throws InterruptedException {
         Thread.sleep(time);
     }
 
     /** Returns an enum constant as the command line spells it: in lower case, with hyphens. */
-    public static String word(Enum<?> choice) {
+    public static String flagValue(Enum<?> choice) {
         return choice.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
@@ -105,10 +105,10 @@ public abstract class PeerMeasurement {
         return members == 1 ? "1 member" : members + " members";
     }
 
-    /** Prints the rounds of the peers as a table, and returns it. */
+    /** Prints each peer's results from all rounds as a table, and returns the table. */
     protected final <T> ComparisonTable<T> print(
-            String title, List<Figure<T>> figures, Map<String, List<T>> rounds) {
-        ComparisonTable<T> table = new ComparisonTable<>(title, figures, rounds);
+            String title, List<Figure<T>> figures, Map<String, List<T>> resultsByPeer) {
+        ComparisonTable<T> table = new ComparisonTable<>(title, figures, resultsByPeer);
         print(table.text());
         return table;
     }

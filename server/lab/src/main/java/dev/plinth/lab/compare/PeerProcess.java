@@ -22,17 +22,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The process of one member of a {@link PeerCluster}, which a benchmark measures. This class stops
- * and restarts the member, and reads its CPU time and memory from {@code /proc}.
+ * The process of one member of a {@link PeerCluster}, which a benchmark measures. "Peer" in the
+ * class names means one of the compared servers, such as etcd or Plinth; the peer URL and port are
+ * raft's, as usual. This class stops and restarts the member, and reads its CPU time and memory
+ * from {@code /proc}.
  */
 public final class PeerProcess extends MemberProcess {
-    private static final String READY = "ready to serve client requests";
+    private static final String READY_MESSAGE = "ready to serve client requests";
 
     /** A start with ten million keys may take minutes. */
-    private static final Duration START_LIMIT = Duration.ofMinutes(10);
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(10);
 
-    private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
-    private static final Duration UNTIMED_POLL = Duration.ofMillis(100);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration SLOW_POLL_INTERVAL = Duration.ofMillis(100);
     private static final int LOG_LINES = 20;
 
     /** Linux reports CPU times in hundredths of a second. */
@@ -40,7 +42,7 @@ public final class PeerProcess extends MemberProcess {
 
     private static final int SECTOR_BYTES = 512;
 
-    private final String name;
+    private final String serverName;
     private final String host;
     private final Path deviceStatistics;
     private final int advertisedPeerPort;
@@ -50,14 +52,14 @@ public final class PeerProcess extends MemberProcess {
     /**
      * Creates a member that does not run yet.
      *
-     * @param name the name of the server under test, which all its members share
+     * @param serverName the name of the server under test, which all its members share
      * @param number the member's number, from 1
      * @param advertisedPeerPort the port that the other members dial
      * @param clientTls how to connect to the member; null for plain text
      * @param reaper ends the member if the benchmark is killed
      */
     PeerProcess(
-            String name,
+            String serverName,
             int number,
             Path folder,
             Path logs,
@@ -68,11 +70,11 @@ public final class PeerProcess extends MemberProcess {
             ProcessReaper reaper)
             throws IOException {
         super(
-                name + number,
-                folder.resolve(name + number + ".etcd"),
-                logs.resolve(name + number + ".log"),
+                serverName + number,
+                folder.resolve(serverName + number + ".etcd"),
+                logs.resolve(serverName + number + ".log"),
                 clientPort);
-        this.name = name;
+        this.serverName = serverName;
         this.host = host;
         this.deviceStatistics = ResourceLimits.deviceOf(folder).resolve("stat");
         this.advertisedPeerPort = advertisedPeerPort;
@@ -105,8 +107,8 @@ public final class PeerProcess extends MemberProcess {
     }
 
     @Override
-    protected NettyChannelBuilder secure(NettyChannelBuilder channel) {
-        return clientTls == null ? super.secure(channel) : channel.sslContext(clientTls);
+    protected NettyChannelBuilder configureSecurity(NettyChannelBuilder channel) {
+        return clientTls == null ? super.configureSecurity(channel) : channel.sslContext(clientTls);
     }
 
     /**
@@ -117,11 +119,11 @@ public final class PeerProcess extends MemberProcess {
     public static void awaitReady(List<PeerProcess> members)
             throws IOException, InterruptedException {
         try {
-            awaitAll(members, member -> member.hasLogged(READY), START_LIMIT, LOG_LINES);
+            awaitAll(members, member -> member.hasLogged(READY_MESSAGE), START_TIMEOUT, LOG_LINES);
         } catch (IOException e) {
             members.forEach(PeerProcess::kill);
             throw new IOException(
-                    members.getFirst().name + " did not start:\n" + e.getMessage(), e);
+                    members.getFirst().serverName + " did not start:\n" + e.getMessage(), e);
         }
     }
 
@@ -143,15 +145,15 @@ public final class PeerProcess extends MemberProcess {
     public void restartUntimed() throws IOException, InterruptedException {
         stop();
         startAgain();
-        awaitAll(List.of(this), PeerProcess::isReadyAfterPause, START_LIMIT, LOG_LINES);
+        awaitAll(List.of(this), PeerProcess::sleepThenCheckReady, START_TIMEOUT, LOG_LINES);
     }
 
     /**
      * Sleeps, so that the caller polls less often, and then returns whether the member is ready.
      */
-    private boolean isReadyAfterPause() throws InterruptedException {
-        Thread.sleep(UNTIMED_POLL);
-        return hasLogged(READY);
+    private boolean sleepThenCheckReady() throws InterruptedException {
+        Thread.sleep(SLOW_POLL_INTERVAL);
+        return hasLogged(READY_MESSAGE);
     }
 
     /**
@@ -162,12 +164,13 @@ public final class PeerProcess extends MemberProcess {
      */
     public void takeOver() throws IOException, InterruptedException {
         ProcessHandle old =
-                ProcessHandle.of(pid()).orElseThrow(() -> new IOException(name + " has exited"));
-        Process next = launch(nextProcess("--take-over"));
+                ProcessHandle.of(pid())
+                        .orElseThrow(() -> new IOException(serverName + " has exited"));
+        Process next = launch(prepareNextProcess("--take-over"));
         try {
             // Wait for an exit, because polling the log would take processor time from the servers.
             CompletableFuture.anyOf(old.onExit(), next.onExit())
-                    .get(START_LIMIT.toSeconds(), TimeUnit.SECONDS);
+                    .get(START_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException _) {
             // The old process still runs.
         }
@@ -177,7 +180,7 @@ public final class PeerProcess extends MemberProcess {
                     "the take-over of %s has failed; its log ends with:%n%s"
                             .formatted(memberName(), endOfLog(LOG_LINES)));
         }
-        continueWith(next);
+        setProcess(next);
         awaitReady(List.of(this));
     }
 
@@ -210,11 +213,11 @@ public final class PeerProcess extends MemberProcess {
     }
 
     void stop() {
-        stop(STOP_LIMIT);
+        stop(STOP_TIMEOUT);
     }
 
-    String name() {
-        return name;
+    String serverName() {
+        return serverName;
     }
 
     /** CPU time so far, user and system. */

@@ -4,7 +4,7 @@ import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.counts.ContextSwitches;
 import dev.plinth.lab.counts.CopyCounter;
-import dev.plinth.lab.counts.Counters;
+import dev.plinth.lab.counts.CountingAgentClient;
 import dev.plinth.lab.counts.Span;
 import dev.plinth.lab.counts.Tally;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
@@ -17,25 +17,25 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What one put costs a cluster, as {@code bench counts} measures it. Each count is divided among
+ * What one put costs a cluster, as {@code bench counts} measures it. Each count is broken down by
  * the methods or threads that caused it. One copy means that all bytes of the value were copied
  * once.
  *
- * @param followersCopies the copies of all followers together
- * @param followerObjects the objects that a single follower allocates
+ * @param allFollowersCopies the copies of all followers together
+ * @param oneFollowerObjects the objects that a single follower allocates
  * @param switches the context switches of all members
  * @param voluntarySwitches those context switches in which a thread waits
  */
 record PutCounts(
         Tally leaderCopies,
-        Tally followersCopies,
+        Tally allFollowersCopies,
         Tally leaderObjects,
-        Tally followerObjects,
+        Tally oneFollowerObjects,
         Tally switches,
         Tally voluntarySwitches) {
     static final Figure<PutCounts> COPIES =
             new Figure<>(
-                    "copies, all members", c -> c.leaderCopies.plus(c.followersCopies).total());
+                    "copies, all members", c -> c.leaderCopies.plus(c.allFollowersCopies).total());
     static final Figure<PutCounts> OBJECTS =
             new Figure<>("objects, leader", c -> c.leaderObjects.total());
     static final Figure<PutCounts> VOLUNTARY_SWITCHES =
@@ -45,7 +45,7 @@ record PutCounts(
                     COPIES,
                     new Figure<>("copies, leader", c -> c.leaderCopies.total()),
                     OBJECTS,
-                    new Figure<>("objects, a follower", c -> c.followerObjects.total()),
+                    new Figure<>("objects, a follower", c -> c.oneFollowerObjects.total()),
                     new Figure<>("context switches, all members", c -> c.switches.total()),
                     VOLUNTARY_SWITCHES);
 
@@ -60,88 +60,93 @@ record PutCounts(
     private static final int KEYS = 100;
     private static final int PUTS_PER_SECOND = 300;
 
-    /** Fills the values whose copies {@link CopyCounter} does not count. */
+    /**
+     * The byte that fills values which must not be counted. {@link CopyCounter} counts only values
+     * filled with {@link CopyCounter#MARK}.
+     */
     private static final byte UNMARKED = 'v';
 
     /**
-     * Members still copy a value many entries after its put, for example into the database file.
-     * These further puts make them finish that.
+     * Some copies of a value, such as the one into the database file, happen many entries after its
+     * put. This many further puts make sure that they have happened.
      */
     private static final int SETTLING_PUTS = 90;
 
     /**
-     * A new cluster keeps the first MiB of its log in memory, unlike later entries. These puts get
-     * it past that.
+     * A new cluster keeps the first MiB of its log in memory, unlike later entries. The warm-up
+     * fills that MiB.
      */
     private static final int WARM_UP_PUTS = 300;
 
     /** After the last put, members are not idle until all have applied it. */
-    private static final Duration AFTERMATH = Duration.ofMillis(100);
+    private static final Duration APPLY_WAIT = Duration.ofMillis(100);
 
     /**
-     * Counts one thing after the other, so that no counter sees the work of another. Copies come
-     * first, because the last ones are made long after their put.
+     * Counts copies, context switches and allocations in separate phases, so that no counter sees
+     * the work of another. Copies come first, because a value is still copied long after its put.
      *
-     * @param peer a cluster whose members were started with {@link Counters#javaOption}
+     * @param cluster a cluster whose members were started with {@link
+     *     CountingAgentClient#javaOption}
      */
-    static PutCounts of(PeerCluster peer, Counters counters, int puts)
+    static PutCounts measure(PeerCluster cluster, CountingAgentClient counters, int puts)
             throws IOException, InterruptedException {
-        PeerProcess leading = peer.leadingMember();
-        long leader = leading.pid();
-        long follower = peer.follower().pid();
-        // Fails at once for a server without the agent.
-        var _ = counters.copiedBytes(leader);
-        try (PlinthClient client = peer.connect(leading)) {
-            var _ = put(client, WARM_UP_PUTS, UNMARKED);
-            var _ = put(client, puts, CopyCounter.MARK);
-            var _ = put(client, SETTLING_PUTS, UNMARKED);
+        PeerProcess leader = cluster.leadingMember();
+        long leaderPid = leader.pid();
+        long followerPid = cluster.follower().pid();
+        // Fail early if the server does not run the counting Java agent.
+        var _ = counters.copiedBytes(leaderPid);
+        try (PlinthClient client = cluster.connect(leader)) {
+            var _ = runPuts(client, WARM_UP_PUTS, UNMARKED);
+            var _ = runPuts(client, puts, CopyCounter.MARK);
+            var _ = runPuts(client, SETTLING_PUTS, UNMARKED);
 
-            ContextSwitches busySwitches = new ContextSwitches(peer.pids());
+            // Count the context switches, with puts and then without.
+            ContextSwitches busySwitches = new ContextSwitches(cluster.pids());
             Span busy;
             try (busySwitches) {
-                busy = put(client, puts, UNMARKED);
+                busy = runPuts(client, puts, UNMARKED);
             }
-            PeerMeasurement.runFor(AFTERMATH);
-            ContextSwitches idleSwitches = new ContextSwitches(peer.pids());
+            PeerMeasurement.sleep(APPLY_WAIT);
+            ContextSwitches idleSwitches = new ContextSwitches(cluster.pids());
             Span idle;
             try (idleSwitches) {
-                idle = idle(busy.length());
+                idle = stayIdle(busy.length());
             }
             Tally switches = perPut(busySwitches.all(), busy, idleSwitches.all(), idle, puts);
             Tally voluntary =
                     perPut(busySwitches.voluntary(), busy, idleSwitches.voluntary(), idle, puts);
 
             // Count the allocated objects.
-            counters.startRecording(leader);
-            counters.startRecording(follower);
-            busy = put(client, puts, UNMARKED);
-            PeerMeasurement.runFor(AFTERMATH);
-            idle = idle(busy.length());
-            counters.endRecording(leader);
-            counters.endRecording(follower);
-            peer.requireLeader(leading);
+            counters.startRecording(leaderPid);
+            counters.startRecording(followerPid);
+            busy = runPuts(client, puts, UNMARKED);
+            PeerMeasurement.sleep(APPLY_WAIT);
+            idle = stayIdle(busy.length());
+            counters.endRecording(leaderPid);
+            counters.endRecording(followerPid);
+            cluster.requireLeader(leader);
 
             Tally followersBytes = Tally.NONE;
-            for (long pid : peer.pids()) {
-                if (pid != leader) {
+            for (long pid : cluster.pids()) {
+                if (pid != leaderPid) {
                     followersBytes = followersBytes.plus(counters.copiedBytes(pid));
                 }
             }
-            double perValue = 1.0 / puts / VALUE_BYTES;
+            double bytesToCopiesPerPut = 1.0 / puts / VALUE_BYTES;
             return new PutCounts(
-                    counters.copiedBytes(leader).times(perValue),
-                    followersBytes.times(perValue),
-                    objects(counters, leader, busy, idle, puts),
-                    objects(counters, follower, busy, idle, puts),
+                    counters.copiedBytes(leaderPid).times(bytesToCopiesPerPut),
+                    followersBytes.times(bytesToCopiesPerPut),
+                    objectsPerPut(counters, leaderPid, busy, idle, puts),
+                    objectsPerPut(counters, followerPid, busy, idle, puts),
                     switches,
                     voluntary);
         }
     }
 
-    private static Span put(PlinthClient client, int puts, byte content)
+    private static Span runPuts(PlinthClient client, int puts, byte fillByte)
             throws InterruptedException {
         byte[] bytes = new byte[VALUE_BYTES];
-        Arrays.fill(bytes, content);
+        Arrays.fill(bytes, fillByte);
         Bytes value = Bytes.copyOf(bytes);
         Instant from = Instant.now();
         for (int i = 0; i < puts; i++) {
@@ -154,15 +159,16 @@ record PutCounts(
         return new Span(from, Instant.now());
     }
 
-    private static Span idle(Duration length) throws InterruptedException {
+    private static Span stayIdle(Duration length) throws InterruptedException {
         Instant from = Instant.now();
-        PeerMeasurement.runFor(length);
+        PeerMeasurement.sleep(length);
         return new Span(from, Instant.now());
     }
 
-    private static Tally objects(Counters counters, long pid, Span busy, Span idle, int puts)
+    private static Tally objectsPerPut(
+            CountingAgentClient counters, long pid, Span busy, Span idle, int puts)
             throws IOException {
-        Map<Span, Tally> objects = counters.objects(pid, busy, idle);
+        Map<Span, Tally> objects = counters.allocatedObjects(pid, busy, idle);
         return perPut(
                 objects.getOrDefault(busy, Tally.NONE),
                 busy,
@@ -175,18 +181,18 @@ record PutCounts(
      * Subtracts what idle members do in the same time, and divides the rest by the number of puts.
      */
     private static Tally perPut(Tally whileBusy, Span busy, Tally whileIdle, Span idle, int puts) {
-        double share = (double) busy.length().toNanos() / idle.length().toNanos();
-        return whileBusy.plus(whileIdle.times(-share)).times(1.0 / puts);
+        double durationRatio = (double) busy.length().toNanos() / idle.length().toNanos();
+        return whileBusy.plus(whileIdle.times(-durationRatio)).times(1.0 / puts);
     }
 
     /** Lists the methods or threads that caused each count. */
-    String sites(String peer) {
+    String breakdown(String serverName) {
         return String.join(
                 "\n",
-                peer + ": copies, leader\n" + leaderCopies.text(),
-                peer + ": copies, both followers\n" + followersCopies.text(),
-                peer + ": objects, leader\n" + leaderObjects.text(),
-                peer + ": objects, a follower\n" + followerObjects.text(),
-                peer + ": voluntary switches, all members\n" + voluntarySwitches.text());
+                serverName + ": copies, leader\n" + leaderCopies.text(),
+                serverName + ": copies, both followers\n" + allFollowersCopies.text(),
+                serverName + ": objects, leader\n" + leaderObjects.text(),
+                serverName + ": objects, a follower\n" + oneFollowerObjects.text(),
+                serverName + ": voluntary switches, all members\n" + voluntarySwitches.text());
     }
 }

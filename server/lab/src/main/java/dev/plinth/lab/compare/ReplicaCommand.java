@@ -23,7 +23,8 @@ import java.util.Map;
 
 /**
  * {@code bench replica}: measures how much CPU time watchers cost the leader if they use a replica,
- * which is a learner that serves all calls.
+ * which is a learner that serves all calls. A <em>peer</em> here is a server implementation under
+ * test ({@code --peer}), not a raft peer.
  */
 final class ReplicaCommand extends PeerMeasurement {
     private static final int VOTERS = 3;
@@ -32,15 +33,15 @@ final class ReplicaCommand extends PeerMeasurement {
     private static final int CONNECTIONS = 10;
     private static final int WARM_UP_CLIENTS = 8;
 
-    /** Where the watchers are. Each place is a column of the table. */
-    private enum Place {
+    /** Each location is a column of the table. */
+    private enum WatcherLocation {
         NOWHERE("no watchers"),
         REPLICA("on the replica"),
         LEADER("on the leader");
 
         private final String title;
 
-        Place(String title) {
+        WatcherLocation(String title) {
             this.title = title;
         }
     }
@@ -94,45 +95,45 @@ final class ReplicaCommand extends PeerMeasurement {
                                 Flag.count("rounds", 5, "Measured rounds"),
                                 Flag.count("seconds", 3, "Length of a round"),
                                 Flag.count("warm-up", 30_000, "Puts before the first round"));
-        return runs(command, console, ReplicaCommand::new);
+        return withMeasurement(command, console, ReplicaCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running running = peerFlags.startAlone(name, VOTERS)) {
-                measure(running.only());
+            try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, VOTERS)) {
+                measure(running.onlyPeer());
             }
         }
     }
 
-    private void measure(PeerCluster peer) throws IOException, InterruptedException {
-        PeerProcess replica = peer.addReplica();
-        progress(peer.name() + " warms up");
-        try (ClosedLoop loop = new ClosedLoop(peer.leader(), /* connections= */ 1)) {
-            loop.run(KVGrpc.getPutMethod(), this::put, WARM_UP_CLIENTS, warmUpPuts)
+    private void measure(PeerCluster cluster) throws IOException, InterruptedException {
+        PeerProcess replica = cluster.addReplica();
+        progress(cluster.name() + " warms up");
+        try (ClosedLoop loop = new ClosedLoop(cluster.leaderEndpoint(), /* connections= */ 1)) {
+            loop.run(KVGrpc.getPutMethod(), this::putRequest, WARM_UP_CLIENTS, warmUpPuts)
                     .requireNoFailure();
         }
-        PeerProcess leader = peer.leadingMember();
-        // In the warm-up, the members compile their code for watchers.
+        PeerProcess leader = cluster.leadingMember();
+        // The warm-up round lets the members JIT-compile their code for watchers.
         Map<String, List<Cost>> costs =
                 Rounds.measureAfterWarmUp(
                         rounds,
-                        List.of(Place.values()),
-                        place -> place.title,
-                        (place, round) -> {
+                        List.of(WatcherLocation.values()),
+                        location -> location.title,
+                        (location, round) -> {
                             progress(
                                     (round.isWarmUp() ? "warm-up" : round.text())
                                             + ", "
-                                            + place.title);
-                            return round(leader, replica, place);
+                                            + location.title);
+                            return measureRound(leader, replica, location);
                         });
-        peer.requireLeader(leader);
+        cluster.requireLeader(leader);
         print(
                 String.format(
                         Locale.ROOT,
                         "%s: %,d watchers of %d keys, %,d puts/s, %d rounds",
-                        peer.name(),
+                        cluster.name(),
                         watchers,
                         KEYS,
                         rate,
@@ -141,41 +142,41 @@ final class ReplicaCommand extends PeerMeasurement {
                 costs);
     }
 
-    private PutRequest put(long number) {
+    private PutRequest putRequest(long number) {
         return PutRequest.newBuilder()
                 .setKey(requests.key(number % KEYS))
                 .setValue(requests.value())
                 .build();
     }
 
-    private Cost round(PeerProcess leader, PeerProcess replica, Place place)
+    private Cost measureRound(PeerProcess leader, PeerProcess replica, WatcherLocation location)
             throws IOException, InterruptedException {
-        int count = place == Place.NOWHERE ? 0 : watchers;
+        int watcherCount = location == WatcherLocation.NOWHERE ? 0 : watchers;
         try (WatchFanOut fanOut =
                 new WatchFanOut(
-                        (place == Place.LEADER ? leader : replica).endpoint(),
+                        (location == WatcherLocation.LEADER ? leader : replica).endpoint(),
                         number ->
                                 WatchCreateRequest.newBuilder()
                                         .setKey(requests.key(number % KEYS))
                                         .build(),
-                        count,
-                        Math.min(count, STREAMS),
+                        watcherCount,
+                        Math.min(watcherCount, STREAMS),
                         CONNECTIONS)) {
             double leaderBefore = leader.cpuSeconds();
             double replicaBefore = replica.cpuSeconds();
-            Latencies done;
-            try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, this::put)) {
-                runFor(Duration.ofSeconds(seconds));
-                done = puts.nextPhase();
+            Latencies putLatencies;
+            try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, this::putRequest)) {
+                sleep(Duration.ofSeconds(seconds));
+                putLatencies = puts.finishPhase();
             }
-            if (done.failures() > 0) {
-                throw new IOException("a put failed: " + done.firstError());
+            if (putLatencies.failures() > 0) {
+                throw new IOException("a put failed: " + putLatencies.firstError());
             }
             // Each put causes an event for each watcher of its key.
-            fanOut.awaitEvents(done.count() * (count / KEYS));
+            fanOut.awaitEvents(putLatencies.count() * (watcherCount / KEYS));
             return new Cost(
-                    (leader.cpuSeconds() - leaderBefore) * 1e6 / done.count(),
-                    (replica.cpuSeconds() - replicaBefore) * 1e6 / done.count());
+                    (leader.cpuSeconds() - leaderBefore) * 1e6 / putLatencies.count(),
+                    (replica.cpuSeconds() - replicaBefore) * 1e6 / putLatencies.count());
         }
     }
 }

@@ -8,7 +8,7 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.conditions.Conditions;
-import dev.plinth.lab.load.SingleCalls;
+import dev.plinth.lab.load.SingleCallTimer;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.IOException;
 import java.time.Duration;
@@ -24,7 +24,8 @@ import java.util.concurrent.Future;
 
 /**
  * {@code bench round-trips}: measures how many round trips between members a call takes. It delays
- * the links between the members so much that other costs hardly count.
+ * the links between the members so much that other costs hardly count. A <em>peer</em> here is one
+ * of the server programs that are compared, such as etcd or Plinth.
  */
 final class RoundTripsCommand extends PeerMeasurement {
     /**
@@ -40,9 +41,9 @@ final class RoundTripsCommand extends PeerMeasurement {
 
     private final Conditions conditions;
     private final PeerFlags peerFlags;
-    private final int members;
-    private final int calls;
-    private final boolean isAtReplica;
+    private final int memberCount;
+    private final int callsPerFigure;
+    private final boolean measuresReplica;
 
     private RoundTripsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
@@ -52,18 +53,21 @@ final class RoundTripsCommand extends PeerMeasurement {
         }
         conditions =
                 new Conditions(
-                        /* isSecure= */ false, /* milliCores= */ 0, /* diskWrites= */ 0, roundTrip);
+                        /* isSecure= */ false,
+                        /* milliCores= */ 0,
+                        /* diskWritesPerSecond= */ 0,
+                        roundTrip);
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.addUnlessGiven("--heartbeat-interval", HEARTBEAT_MILLIS);
         peerFlags.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
-        members = flags.count("members", /* min= */ 2);
-        calls = flags.count("calls", /* min= */ 1);
-        isAtReplica = flags.isOn("replica");
+        memberCount = flags.count("members", /* min= */ 2);
+        callsPerFigure = flags.count("calls", /* min= */ 1);
+        measuresReplica = flags.isOn("replica");
     }
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "round-trips",
                         "Measures how many round trips between members a call takes",
                         """
@@ -80,14 +84,14 @@ final class RoundTripsCommand extends PeerMeasurement {
                 Flag.bool(
                         "replica",
                         "Add a replica, and measure it instead of a follower. Only Plinth has replicas"));
-        return runs(command, console, RoundTripsCommand::new);
+        return withMeasurement(command, console, RoundTripsCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
         Map<String, List<Sample>> samples = new LinkedHashMap<>();
         progress("starting the clusters");
-        try (PeerFlags.Running running = peerFlags.startAll(members);
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(memberCount);
                 ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             Map<String, Future<List<Sample>>> measured = new LinkedHashMap<>();
             for (PeerCluster peer : running.peers()) {
@@ -102,8 +106,8 @@ final class RoundTripsCommand extends PeerMeasurement {
                 }
             }
         }
-        // Each line of the table takes only its own samples. It gives NaN for the others, which the
-        // table leaves out.
+        // Make one figure for each line of the table. A figure returns NaN for the samples of other
+        // lines, and the table ignores NaN.
         List<Figure<Sample>> figures =
                 samples.values().stream()
                         .flatMap(List::stream)
@@ -116,36 +120,40 @@ final class RoundTripsCommand extends PeerMeasurement {
                         .toList();
         print(
                 String.format(
-                        Locale.ROOT, "round trips, %d members%s", members, conditions.title()),
+                        Locale.ROOT,
+                        "round trips, %d members%s",
+                        memberCount,
+                        conditions.titleSuffix()),
                 figures,
                 samples);
     }
 
     private List<Sample> measure(PeerCluster peer) throws IOException, InterruptedException {
-        PeerProcess leading = peer.leadingMember();
-        PeerProcess other = isAtReplica ? peer.addReplica() : peer.follower();
-        String at = isAtReplica ? " at a replica" : " at a follower";
+        PeerProcess leaderProcess = peer.leadingMember();
+        PeerProcess followerOrReplica = measuresReplica ? peer.addReplica() : peer.follower();
+        String location = measuresReplica ? " at a replica" : " at a follower";
         List<Sample> samples = new ArrayList<>();
-        try (PlinthClient leader = peer.connect(leading);
-                PlinthClient follower = peer.connect(other)) {
+        try (PlinthClient leader = peer.connect(leaderProcess);
+                PlinthClient follower = peer.connect(followerOrReplica)) {
             progress(peer.name() + " warms up");
-            SingleCalls.warmUp(leader);
-            SingleCalls.warmUp(follower);
-            SingleCalls timed = new SingleCalls(leader, conditions.roundTrip(), calls);
+            SingleCallTimer.warmUp(leader);
+            SingleCallTimer.warmUp(follower);
+            SingleCallTimer timer =
+                    new SingleCallTimer(leader, conditions.roundTrip(), callsPerFigure);
             // Drop the first results, because the members go on compiling after the warm-up.
-            var _ = timed.puts(follower);
-            var _ = timed.gets(follower);
+            var _ = timer.timePuts(follower);
+            var _ = timer.timeGets(follower);
             progress(peer.name() + " is measured");
-            add(samples, "put" + at, timed.puts(follower));
-            add(samples, "get" + at, timed.gets(follower));
-            add(samples, "get" + at + ", busy", timed.busyGets(follower));
-            add(samples, "get at the leader, busy", timed.busyGets(leader));
-            add(samples, "event" + at, timed.events(follower));
-            add(samples, "put at the leader", timed.puts(leader));
+            add(samples, "put" + location, timer.timePuts(follower));
+            add(samples, "get" + location, timer.timeGets(follower));
+            add(samples, "get" + location + ", busy", timer.timeBusyGets(follower));
+            add(samples, "get at the leader, busy", timer.timeBusyGets(leader));
+            add(samples, "event" + location, timer.timeEvents(follower));
+            add(samples, "put at the leader", timer.timePuts(leader));
         } catch (EtcdException e) {
             throw new IOException("a call failed: " + e.getMessage(), e);
         }
-        peer.requireLeader(leading);
+        peer.requireLeader(leaderProcess);
         return samples;
     }
 

@@ -27,17 +27,19 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code bench scale}: measures how a server does with many keys. The help lists the cases. For the
- * case {@code rates}, each peer runs twice, with many keys and with few, so that both sizes are
- * measured in the same round and a change of the machine's speed affects both.
+ * {@code bench scale}: measures how a server does with many keys. The help lists the cases. A
+ * <em>peer</em> is one of the servers to compare. For the case {@code rates}, each peer runs twice,
+ * with many keys and with few, so that both sizes are measured in the same round and a change of
+ * the machine's speed affects both.
  */
 final class ScaleCommand extends PeerMeasurement {
     private static final int CONNECTIONS = 16;
 
     /**
-     * For the quota: more than any server needs for a key and its revision, with half-empty pages.
+     * An upper bound of what any server needs for a key and its revision, even with half-empty
+     * pages.
      */
-    private static final long BYTES_PER_KEY = 512;
+    private static final long QUOTA_BYTES_PER_KEY = 512;
 
     /**
      * For the check of free disk space: the bytes that a key takes in the database file, without
@@ -63,21 +65,21 @@ final class ScaleCommand extends PeerMeasurement {
                         new Figure<>(
                                 "calls per second: few keys",
                                 each -> each.few.perSecond(),
-                                /* isRate= */ true),
+                                /* isHigherBetter= */ true),
                         new Figure<>(
                                 "calls per second: many keys",
                                 each -> each.many.perSecond(),
-                                /* isRate= */ true),
+                                /* isHigherBetter= */ true),
                         new Figure<>(
                                 "many keys to few keys",
                                 each -> each.many.perSecond() / each.few.perSecond(),
-                                /* isRate= */ true),
+                                /* isHigherBetter= */ true),
                         new Figure<>("p99: few keys, ms", each -> p99(each.few)),
                         new Figure<>("p99: many keys, ms", each -> p99(each.many)),
                         new Figure<>("p99: many to few", each -> p99(each.many) / p99(each.few)));
 
         private static double p99(LoadResult result) {
-            return result.latencies().millisAt(99);
+            return result.latencies().percentileMillis(99);
         }
     }
 
@@ -91,9 +93,9 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     private final PeerFlags peerFlags;
-    private final Workload.Requests few;
-    private final Workload.Requests many;
-    private final boolean isScattered;
+    private final Workload.Requests fewKeys;
+    private final Workload.Requests manyKeys;
+    private final boolean loadsScattered;
     private final int clients;
     private final int rounds;
     private final Duration roundLength;
@@ -102,26 +104,26 @@ final class ScaleCommand extends PeerMeasurement {
     private final int kills;
     private final boolean emptiesCache;
 
-    /** Whether calls to the server with many keys use only as many of them as {@link #few} has. */
-    private final boolean isHot;
+    /** Whether the calls to the server with many keys touch only {@code --few-keys} of them. */
+    private final boolean usesHotKeysOnly;
 
     private final List<Case> cases;
     private final int rate;
-    private final Duration interval;
-    private final int intervals;
-    private final @Nullable Path otherDisk;
+    private final Duration churnInterval;
+    private final int churnIntervalCount;
+    private final @Nullable Path newMemberDir;
 
     private ScaleCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         int valueSize = flags.count("val-size", /* min= */ 0);
-        few = Workload.Requests.of(flags.count("few-keys", /* min= */ 1), valueSize);
-        many = Workload.Requests.of(flags.count("keys", /* min= */ 1), valueSize);
-        cases = flags.choices("case", Case.values(), PeerMeasurement::word);
+        fewKeys = Workload.Requests.of(flags.count("few-keys", /* min= */ 1), valueSize);
+        manyKeys = Workload.Requests.of(flags.count("keys", /* min= */ 1), valueSize);
+        cases = flags.choices("case", Case.values(), PeerMeasurement::flagValue);
         rate = flags.count("rate", /* min= */ 1);
-        interval = Duration.ofNanos(flags.nanos("interval"));
-        intervals = flags.count("intervals", /* min= */ 1);
-        otherDisk = flags.path("new-member-dir");
-        long quota = many.keySpace() * (BYTES_PER_KEY + 2L * valueSize) + SPARE_BYTES;
+        churnInterval = Duration.ofNanos(flags.nanos("interval"));
+        churnIntervalCount = flags.count("intervals", /* min= */ 1);
+        newMemberDir = flags.path("new-member-dir");
+        long quota = manyKeys.keyCount() * (QUOTA_BYTES_PER_KEY + 2L * valueSize) + SPARE_BYTES;
         peerFlags = new PeerFlags(flags);
         peerFlags.addUnlessGiven(
                 "--quota-backend-bytes",
@@ -131,7 +133,7 @@ final class ScaleCommand extends PeerMeasurement {
             // connected.
             peerFlags.addUnlessGiven("--strict-reconfig-check", 0);
         }
-        isScattered = flags.isOn("scattered");
+        loadsScattered = flags.isOn("scattered");
         clients = flags.count("clients", /* min= */ 1);
         rounds = flags.count("rounds", /* min= */ 1);
         roundLength = Duration.ofNanos(flags.nanos("round"));
@@ -139,12 +141,12 @@ final class ScaleCommand extends PeerMeasurement {
         restarts = flags.count("restarts", /* min= */ 0);
         kills = flags.count("kills", /* min= */ 0);
         emptiesCache = flags.isOn("empty-cache");
-        isHot = flags.isOn("hot");
+        usesHotKeysOnly = flags.isOn("hot");
     }
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "scale",
                         "Compares the speed with many keys and with few",
                         """
@@ -191,13 +193,13 @@ final class ScaleCommand extends PeerMeasurement {
                 Flag.bool(
                         "hot",
                         "Use only --few-keys of the many keys, as a large database with a hot part does"));
-        return runs(command, console, ScaleCommand::new);
+        return withMeasurement(command, console, ScaleCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
         if (!Collections.disjoint(cases, List.of(Case.RATES, Case.COMPACTION, Case.RESTARTS))) {
-            measureOneMember();
+            measureSingleMemberCases();
         }
         if (cases.contains(Case.NEW_MEMBER)) {
             measureNewMembers();
@@ -207,11 +209,11 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private void measureOneMember() throws IOException, InterruptedException {
-        try (PeerFlags.Running large = peerFlags.startAll(/* members= */ 1)) {
-            requireSpace(large, bytesOf(many) + bytesOf(few));
+    private void measureSingleMemberCases() throws IOException, InterruptedException {
+        try (PeerFlags.RunningPeers large = peerFlags.startAll(/* members= */ 1)) {
+            requireSpace(large, bytesOf(manyKeys) + bytesOf(fewKeys));
             for (PeerCluster peer : large.peers()) {
-                load(peer.name(), peer.leader(), many);
+                loadKeys(peer.name(), peer.leaderEndpoint(), manyKeys);
             }
             if (cases.contains(Case.RATES)) {
                 compareSizes(large);
@@ -220,7 +222,8 @@ final class ScaleCommand extends PeerMeasurement {
                 print(
                         title("compaction", rounds),
                         CompactionRates.FIGURES,
-                        inRounds("compaction", rounds, large.peers(), this::compact));
+                        measureInRounds(
+                                "compaction", rounds, large.peers(), this::measureCompaction));
             }
             if (cases.contains(Case.RESTARTS)) {
                 timeStarts("restart", restarts, /* isKilled= */ false, large);
@@ -229,10 +232,11 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private void compareSizes(PeerFlags.Running large) throws IOException, InterruptedException {
-        try (PeerFlags.Running small = peerFlags.startAll(/* members= */ 1)) {
+    private void compareSizes(PeerFlags.RunningPeers large)
+            throws IOException, InterruptedException {
+        try (PeerFlags.RunningPeers small = peerFlags.startAll(/* members= */ 1)) {
             for (PeerCluster peer : small.peers()) {
-                load(peer.name(), peer.leader(), few);
+                loadKeys(peer.name(), peer.leaderEndpoint(), fewKeys);
             }
             // Gets come first, while each key has a single version.
             compare(Workload.GET, small, large);
@@ -249,53 +253,62 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private CompactionRates compact(PeerCluster peer) throws IOException, InterruptedException {
-        LongFunction<MessageLite> puts = scattered(Workload.PUT, isHot ? few : many);
-        try (ClosedLoop loop = new ClosedLoop(peer.leader(), Math.min(clients, CONNECTIONS))) {
+    private CompactionRates measureCompaction(PeerCluster peer)
+            throws IOException, InterruptedException {
+        LongFunction<MessageLite> puts =
+                randomKeyRequests(Workload.PUT, usesHotKeysOnly ? fewKeys : manyKeys);
+        try (ClosedLoop loop =
+                new ClosedLoop(peer.leaderEndpoint(), Math.min(clients, CONNECTIONS))) {
             return CompactionRates.measure(
                     peer, time -> loop.runFor(Workload.PUT.method(), puts, clients, time), warmUp);
         }
     }
 
     private void measureNewMembers() throws IOException, InterruptedException {
-        Map<String, List<NewMember.Round>> results = new LinkedHashMap<>();
+        Map<String, List<MemberJoinBenchmark.Round>> results = new LinkedHashMap<>();
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running alone = peerFlags.startAlone(name, Follower.MEMBERS)) {
-                requireSpace(alone, Follower.MEMBERS * bytesOf(many));
+            try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, Follower.MEMBERS)) {
+                requireSpace(running, Follower.MEMBERS * bytesOf(manyKeys));
                 Path folder =
                         Files.createTempDirectory(
-                                otherDisk == null ? alone.data() : otherDisk, "plinth-bench-");
+                                newMemberDir == null ? running.data() : newMemberDir,
+                                "plinth-bench-");
                 try {
-                    NewMember member = new NewMember(alone.only(), folder);
-                    load(name, member.leader(), many);
+                    MemberJoinBenchmark member =
+                            new MemberJoinBenchmark(running.onlyPeer(), folder);
+                    loadKeys(name, member.leaderEndpoint(), manyKeys);
                     results.putAll(
-                            inRounds(
+                            measureInRounds(
                                     "new member",
                                     rounds,
-                                    alone.peers(),
-                                    _ -> member.join(rate, warmUp)));
+                                    running.peers(),
+                                    _ -> member.measureJoin(rate, warmUp)));
                 } finally {
-                    alone.only().stop();
+                    running.onlyPeer().stop();
                     Folders.delete(folder);
                 }
             }
         }
-        print(title("new member at " + rate + " puts/s", rounds), NewMember.Round.FIGURES, results);
+        print(
+                title("new member at " + rate + " puts/s", rounds),
+                MemberJoinBenchmark.Round.FIGURES,
+                results);
     }
 
     private void measureChurn() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running alone = peerFlags.startAlone(name, /* members= */ 1)) {
-                requireSpace(alone, churnBytes());
+            try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, /* members= */ 1)) {
+                requireSpace(running, churnBytes());
                 print(
                         String.format(
                                 Locale.ROOT,
                                 "%s: churn of %,d objects at %d puts/s, compacted every %d s",
                                 name,
-                                few.keySpace(),
+                                fewKeys.keyCount(),
                                 rate,
-                                interval.toSeconds()));
-                new Churn(alone.only(), few.keySpace()).run(rate, interval, intervals, this::print);
+                                churnInterval.toSeconds()));
+                new Churn(running.onlyPeer(), fewKeys.keyCount())
+                        .run(rate, churnInterval, churnIntervalCount, this::print);
             }
         }
     }
@@ -304,28 +317,28 @@ final class ScaleCommand extends PeerMeasurement {
      * The bytes that the case {@code churn} stores: its objects, and the history of two intervals.
      */
     private long churnBytes() {
-        return (few.keySpace() + 2 * interval.toSeconds() * rate) * Churn.MEAN_BYTES;
+        return (fewKeys.keyCount() + 2 * churnInterval.toSeconds() * rate) * Churn.MEAN_BYTES;
     }
 
     private static long bytesOf(Workload.Requests keys) {
-        return keys.keySpace() * (keys.value().size() + STORED_KEY_BYTES);
+        return keys.keyCount() * (keys.value().size() + STORED_KEY_BYTES);
     }
 
-    private String title(String what, int count) {
+    private String title(String what, int roundCount) {
         return String.format(
                 Locale.ROOT,
                 "%s with %,d keys, values of %d bytes, %d rounds",
                 what,
-                many.keySpace(),
-                many.value().size(),
-                count);
+                manyKeys.keyCount(),
+                manyKeys.value().size(),
+                roundCount);
     }
 
     /**
      * Throws if the disk is too small for the keys, so that the command fails now and not after a
      * long load.
      */
-    private static void requireSpace(PeerFlags.Running running, long bytesPerPeer)
+    private static void requireSpace(PeerFlags.RunningPeers running, long bytesPerPeer)
             throws IOException {
         // Pages are about four fifths full.
         long needed = running.peers().size() * bytesPerPeer * 5 / 4;
@@ -342,27 +355,30 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private void timeStarts(String title, int count, boolean isKilled, PeerFlags.Running running)
+    private void timeStarts(
+            String title, int count, boolean isKilled, PeerFlags.RunningPeers running)
             throws IOException, InterruptedException {
         if (count > 0) {
             print(
                     title(title, count),
                     Restart.FIGURES,
-                    inRounds(title, count, running.peers(), peer -> restart(peer, isKilled)));
+                    measureInRounds(
+                            title, count, running.peers(), peer -> measureRestart(peer, isKilled)));
         }
     }
 
-    private void load(String name, String endpoint, Workload.Requests keys)
+    private void loadKeys(String name, String endpoint, Workload.Requests keys)
             throws IOException, InterruptedException {
-        progress(String.format(Locale.ROOT, "%s loads %,d keys", name, keys.keySpace()));
-        ClosedLoop.fill(endpoint, CONNECTIONS, isScattered ? keys : keys.inKeyOrder());
+        progress(String.format(Locale.ROOT, "%s loads %,d keys", name, keys.keyCount()));
+        ClosedLoop.fill(endpoint, CONNECTIONS, loadsScattered ? keys : keys.inKeyOrder());
     }
 
-    private void compare(Workload workload, PeerFlags.Running small, PeerFlags.Running large)
+    private void compare(
+            Workload workload, PeerFlags.RunningPeers small, PeerFlags.RunningPeers large)
             throws IOException, InterruptedException {
         for (PeerCluster peer : large.peers()) {
             progress(workload + ": " + peer.name() + " warms up");
-            var _ = rates(workload, small.peer(peer.name()), peer, warmUp);
+            var _ = measureBothSizes(workload, small.peer(peer.name()), peer, warmUp);
         }
         print(
                 String.format(
@@ -370,39 +386,44 @@ final class ScaleCommand extends PeerMeasurement {
                         "%s, %d clients, %,d and %,d keys, values of %d bytes, %d rounds",
                         workload,
                         clients,
-                        few.keySpace(),
-                        many.keySpace(),
-                        many.value().size(),
+                        fewKeys.keyCount(),
+                        manyKeys.keyCount(),
+                        manyKeys.value().size(),
                         rounds),
                 Rates.FIGURES,
-                inRounds(
+                measureInRounds(
                         workload.name(),
                         rounds,
                         large.peers(),
-                        peer -> rates(workload, small.peer(peer.name()), peer, roundLength)));
+                        peer ->
+                                measureBothSizes(
+                                        workload, small.peer(peer.name()), peer, roundLength)));
     }
 
-    private Rates rates(Workload workload, PeerCluster small, PeerCluster large, Duration time)
+    private Rates measureBothSizes(
+            Workload workload, PeerCluster small, PeerCluster large, Duration time)
             throws IOException, InterruptedException {
         return new Rates(
-                measureRate(workload, small, few, time),
-                measureRate(workload, large, isHot ? few : many, time));
+                measureRate(workload, small, fewKeys, time),
+                measureRate(workload, large, usesHotKeysOnly ? fewKeys : manyKeys, time));
     }
 
     /**
-     * Makes requests for random keys. Keys in the order of the load would be neighbours in the
-     * file, and so in the caches.
+     * Returns requests for random keys. Keys in the order of their loading would be neighbours in
+     * the file, and so would be found in the caches.
      */
-    private static LongFunction<MessageLite> scattered(Workload workload, Workload.Requests keys) {
+    private static LongFunction<MessageLite> randomKeyRequests(
+            Workload workload, Workload.Requests keys) {
         RandomGenerator random = new SplittableRandom();
-        return _ -> workload.request(keys, random.nextInt(keys.keySpace()));
+        return _ -> workload.request(keys, random.nextInt(keys.keyCount()));
     }
 
     private LoadResult measureRate(
             Workload workload, PeerCluster peer, Workload.Requests keys, Duration time)
             throws IOException, InterruptedException {
-        LongFunction<MessageLite> requests = scattered(workload, keys);
-        try (ClosedLoop loop = new ClosedLoop(peer.leader(), Math.min(clients, CONNECTIONS))) {
+        LongFunction<MessageLite> requests = randomKeyRequests(workload, keys);
+        try (ClosedLoop loop =
+                new ClosedLoop(peer.leaderEndpoint(), Math.min(clients, CONNECTIONS))) {
             loop.run(
                     workload.method(),
                     requests,
@@ -412,11 +433,11 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private Restart restart(PeerCluster peer, boolean isKilled)
+    private Restart measureRestart(PeerCluster peer, boolean isKilled)
             throws IOException, InterruptedException {
         PeerProcess member = peer.members().getFirst();
         if (isKilled) {
-            var _ = measureRate(Workload.PUT, peer, isHot ? few : many, warmUp);
+            var _ = measureRate(Workload.PUT, peer, usesHotKeysOnly ? fewKeys : manyKeys, warmUp);
             member.kill();
         } else {
             member.stop();
@@ -424,11 +445,13 @@ final class ScaleCommand extends PeerMeasurement {
         if (emptiesCache) {
             member.dropCache();
         }
-        long ready = member.timedStart();
+        long startupNanos = member.timedStart();
         try (ClosedLoop loop = new ClosedLoop(member.endpoint(), /* connections= */ 1)) {
-            long read =
-                    loop.run(Workload.GET, many, /* clients= */ 1, /* total= */ 1).elapsedNanos();
-            return new Restart(ready / 1e9, (ready + read) / 1e9, Resident.of(member));
+            long readNanos =
+                    loop.run(Workload.GET, manyKeys, /* clients= */ 1, /* total= */ 1)
+                            .elapsedNanos();
+            return new Restart(
+                    startupNanos / 1e9, (startupNanos + readNanos) / 1e9, Resident.of(member));
         }
     }
 }

@@ -5,7 +5,7 @@ import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
-import dev.plinth.lab.compare.WatchUnderLists.Starvation;
+import dev.plinth.lab.compare.WatchUnderLists.RoundResult;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.lab.tables.Rounds;
@@ -16,13 +16,14 @@ import java.util.Map;
 
 /**
  * {@code bench starvation}: measures how late watch events arrive while other clients list all keys
- * over and over. {@link WatchUnderLists} is the load.
+ * over and over. {@link WatchUnderLists} is the load. A <em>peer</em> is one of the servers that
+ * are compared.
  */
 final class StarvationCommand extends PeerMeasurement {
     private final PeerFlags peerFlags;
     private final int keys;
     private final int valueSize;
-    private final int lists;
+    private final int grpcLists;
     private final int httpLists;
     private final int rate;
     private final int rounds;
@@ -33,7 +34,7 @@ final class StarvationCommand extends PeerMeasurement {
         peerFlags = new PeerFlags(flags);
         keys = flags.count("keys", /* min= */ 1);
         valueSize = flags.count("val-size", /* min= */ 0);
-        lists = flags.count("lists", /* min= */ 0);
+        grpcLists = flags.count("lists", /* min= */ 0);
         httpLists = flags.count("http-lists", /* min= */ 0);
         rate = flags.count("rate", /* min= */ 1);
         rounds = flags.count("rounds", /* min= */ 1);
@@ -42,7 +43,7 @@ final class StarvationCommand extends PeerMeasurement {
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "starvation",
                         "Measures how late watch events arrive while others list all keys",
                         """
@@ -59,17 +60,17 @@ final class StarvationCommand extends PeerMeasurement {
                 Flag.count("rate", 100, "Puts of the watched key per second"),
                 Flag.count("rounds", 3, "Measured rounds; one more warms up"),
                 Flag.count("seconds", 8, "How long a round takes"));
-        return runs(command, console, StarvationCommand::new);
+        return withMeasurement(command, console, StarvationCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        Map<String, List<Starvation>> results;
-        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
+        Map<String, List<RoundResult>> results;
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(/* members= */ 1)) {
             // Store the keys that the lists will return.
             for (PeerCluster peer : running.peers()) {
                 ClosedLoop.put(
-                        peer.leader(),
+                        peer.leaderEndpoint(),
                         /* connections= */ 16,
                         Workload.Requests.of(keys, valueSize),
                         /* clients= */ 64,
@@ -85,17 +86,17 @@ final class StarvationCommand extends PeerMeasurement {
                         "%,d keys of %d bytes; %d lists by gRPC and %d by HTTP at once; %d puts/s",
                         keys,
                         valueSize,
-                        lists,
+                        grpcLists,
                         httpLists,
                         rate),
-                Starvation.FIGURES,
+                RoundResult.FIGURES,
                 results);
     }
 
-    private Starvation measure(PeerCluster peer) throws IOException, InterruptedException {
-        String endpoint = peer.leader();
+    private RoundResult measure(PeerCluster peer) throws IOException, InterruptedException {
+        String endpoint = peer.leaderEndpoint();
         try (WatchUnderLists load = new WatchUnderLists(endpoint, endpoint)) {
-            return load.run(lists, httpLists, rate, seconds);
+            return load.run(grpcLists, httpLists, rate, seconds);
         }
     }
 }

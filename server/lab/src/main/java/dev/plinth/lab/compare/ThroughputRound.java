@@ -23,7 +23,9 @@ record ThroughputRound(
     static final List<Figure<ThroughputRound>> FIGURES =
             List.of(
                     new Figure<>(
-                            "calls per second", ThroughputRound::perSecond, /* isRate= */ true),
+                            "calls per second",
+                            ThroughputRound::perSecond,
+                            /* isHigherBetter= */ true),
                     new Figure<>("latency p50, ms", ThroughputRound::p50Millis),
                     new Figure<>("latency p99, ms", ThroughputRound::p99Millis),
                     new Figure<>("latency p99.9, ms", ThroughputRound::p999Millis),

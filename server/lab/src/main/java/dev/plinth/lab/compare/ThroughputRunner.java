@@ -7,8 +7,8 @@ import java.io.IOException;
 import java.util.function.Consumer;
 
 /**
- * One load of {@code bench compare}. It warms a server up with this load, and measures single
- * rounds of it.
+ * Runs one load of {@code bench compare} against a <em>peer</em>, which is one of the servers to
+ * compare. It warms the peer up with this load, and measures single rounds of it.
  *
  * @param requests supplies keys and values
  * @param connections maximum number of connections, which the clients share
@@ -23,34 +23,35 @@ record ThroughputRunner(
         int seconds,
         int warmUpCalls) {
     private static final double MEGA = 1e6;
-    private static final int CALLS_OF_CPU_FIGURE = 100_000;
+    private static final int CALLS_PER_CPU_FIGURE = 100_000;
     private static final int WARM_UP_CLIENTS = 64;
 
-    private ClosedLoop loop(PeerCluster peer) throws IOException {
-        return new ClosedLoop(peer.leader(), Math.min(clients, connections), peer.clientTls());
+    private ClosedLoop connect(PeerCluster peer) throws IOException {
+        return new ClosedLoop(
+                peer.leaderEndpoint(), Math.min(clients, connections), peer.clientTls());
     }
 
     /** Puts every key once, if the workload reads. */
-    void fill(PeerCluster peer) throws IOException, InterruptedException {
-        if (workload.reads()) {
-            try (ClosedLoop loop = loop(peer)) {
+    void putKeysIfReading(PeerCluster peer) throws IOException, InterruptedException {
+        if (workload.isRead()) {
+            try (ClosedLoop loop = connect(peer)) {
                 loop.run(
                         Workload.PUT,
                         requests,
                         Math.max(clients, connections),
-                        requests.keySpace());
+                        requests.keyCount());
             }
         }
     }
 
     /**
-     * Fills the key space if the workload reads, warms the server up, and returns the number of
-     * calls per round. The warm-up uses many clients because they finish its calls sooner than one
-     * client would, and the comparison is about servers that have run for a while.
+     * Stores the keys if the workload reads, warms the server up, and returns the number of calls
+     * per round. The comparison is about servers that have run for a while, so the warm-up makes
+     * many calls. It uses many clients to finish them sooner.
      */
     long warmUp(PeerCluster peer) throws IOException, InterruptedException {
-        fill(peer);
-        try (ClosedLoop loop = loop(peer)) {
+        putKeysIfReading(peer);
+        try (ClosedLoop loop = connect(peer)) {
             long calls = Math.max(1, warmUpCalls);
             if (clients < WARM_UP_CLIENTS) {
                 loop.run(workload, requests, WARM_UP_CLIENTS, calls);
@@ -63,9 +64,9 @@ record ThroughputRunner(
     }
 
     /** Measures one round. If calls fail, {@code warnings} gets the first error. */
-    ThroughputRound round(PeerCluster peer, long calls, Consumer<String> warnings)
+    ThroughputRound measureRound(PeerCluster peer, long calls, Consumer<String> warnings)
             throws IOException, InterruptedException {
-        try (ClosedLoop loop = loop(peer)) {
+        try (ClosedLoop loop = connect(peer)) {
             loop.run(workload, requests, clients, /* total= */ clients); // opens the connections
             double cpuBefore = peer.cpuSeconds();
             long writtenBefore = peer.deviceBytesWritten();
@@ -77,10 +78,10 @@ record ThroughputRunner(
             }
             return new ThroughputRound(
                     outcome.perSecond(),
-                    outcome.latencies().millisAt(50),
-                    outcome.latencies().millisAt(99),
-                    outcome.latencies().millisAt(99.9),
-                    cpu * CALLS_OF_CPU_FIGURE / calls,
+                    outcome.latencies().percentileMillis(50),
+                    outcome.latencies().percentileMillis(99),
+                    outcome.latencies().percentileMillis(99.9),
+                    cpu * CALLS_PER_CPU_FIGURE / calls,
                     (double) written / calls,
                     peer.peakResidentBytes() / MEGA,
                     peer.anonymousBytes() / MEGA,

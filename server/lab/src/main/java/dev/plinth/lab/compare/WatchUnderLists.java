@@ -45,31 +45,32 @@ import java.util.concurrent.atomic.AtomicLong;
  * event. Lists are read but not decoded, which keeps the client cheap.
  */
 final class WatchUnderLists implements AutoCloseable {
-    private static final int LIMIT_SECONDS = 60;
-    private static final ByteString WATCHED = ByteString.copyFromUtf8("starvation/watched");
+    private static final int TIMEOUT_SECONDS = 60;
+    private static final ByteString WATCHED_KEY = ByteString.copyFromUtf8("starvation/watched");
 
     /** All keys of a {@link Workload} begin with this. The caller has stored them. */
-    private static final String FROM = "bench/";
+    private static final String KEY_PREFIX = "bench/";
 
-    /** The first key behind all those that begin with {@link #FROM}. */
-    private static final String TO = "bench0";
+    /** The first key after all those that begin with {@link #KEY_PREFIX}. */
+    private static final String RANGE_END = "bench0";
 
     private static final MethodDescriptor<RangeRequest, Boolean> LIST =
             SkippedResponses.of(KVGrpc.getRangeMethod());
 
-    private final ManagedChannel watching;
-    private final ManagedChannel writing;
-    private final ScheduledExecutorService pace = Executors.newSingleThreadScheduledExecutor();
+    private final ManagedChannel watchChannel;
+    private final ManagedChannel putChannel;
+    private final ScheduledExecutorService putScheduler =
+            Executors.newSingleThreadScheduledExecutor();
     private final String httpEndpoint;
     private final Latencies latencies = new Latencies();
-    private final AtomicLong lists = new AtomicLong();
+    private final AtomicLong grpcLists = new AtomicLong();
     private final AtomicLong httpLists = new AtomicLong();
-    private final CompletableFuture<Void> created = new CompletableFuture<>();
+    private final CompletableFuture<Void> watchCreated = new CompletableFuture<>();
 
     /** These two complete when the first list has arrived through gRPC and through HTTP. */
-    private final CompletableFuture<Void> listed = new CompletableFuture<>();
+    private final CompletableFuture<Void> firstGrpcList = new CompletableFuture<>();
 
-    private final CompletableFuture<Void> listedByHttp = new CompletableFuture<>();
+    private final CompletableFuture<Void> firstHttpList = new CompletableFuture<>();
 
     /** Only ever completes with an exception, that of the first call that failed. */
     private final CompletableFuture<Void> failure = new CompletableFuture<>();
@@ -80,10 +81,10 @@ final class WatchUnderLists implements AutoCloseable {
     private volatile boolean isListing = true;
 
     /** How many puts the round makes. */
-    private volatile long puts;
+    private volatile long totalPuts;
 
     /** How many of the puts the watcher has seen. */
-    private volatile long seen;
+    private volatile long seenPuts;
 
     /**
      * Creates the clients.
@@ -92,8 +93,8 @@ final class WatchUnderLists implements AutoCloseable {
      * @param httpEndpoint for JSON; equal to {@code endpoint} if both use the same port
      */
     WatchUnderLists(String endpoint, String httpEndpoint) {
-        watching = channel(endpoint);
-        writing = channel(endpoint);
+        watchChannel = channel(endpoint);
+        putChannel = channel(endpoint);
         this.httpEndpoint = httpEndpoint;
     }
 
@@ -117,69 +118,70 @@ final class WatchUnderLists implements AutoCloseable {
      * @throws IOException if a call fails, or if events are still missing a minute after the last
      *     put
      */
-    Starvation run(int grpcLoops, int httpLoops, int putsPerSecond, int seconds)
+    RoundResult run(int grpcLoops, int httpLoops, int putsPerSecond, int seconds)
             throws IOException, InterruptedException {
         watch();
-        await(created);
+        await(watchCreated);
         for (int i = 0; i < grpcLoops; i++) {
-            list();
+            listByGrpc();
         }
         for (int i = 0; i < httpLoops; i++) {
             Thread.ofVirtual().start(this::listByHttp);
         }
-        puts = (long) putsPerSecond * seconds;
-        LoadRun.open(new SystemClock(), pace, putsPerSecond, puts, (_, _) -> put());
-        if (!finished.await(seconds + LIMIT_SECONDS, TimeUnit.SECONDS)) {
+        totalPuts = (long) putsPerSecond * seconds;
+        LoadRun.startOpenLoop(
+                new SystemClock(), putScheduler, putsPerSecond, totalPuts, (_, _) -> put());
+        if (!finished.await(seconds + TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
             throw new IOException(
-                    String.format(Locale.ROOT, "the watcher saw %d of %d", seen, puts));
+                    String.format(Locale.ROOT, "the watcher saw %d of %d", seenPuts, totalPuts));
         }
         if (failure.isDone()) {
             await(failure); // Throws it.
         }
         // On a slow machine, a single list may take longer than the round.
         if (grpcLoops > 0) {
-            await(listed);
+            await(firstGrpcList);
         }
         if (httpLoops > 0) {
-            await(listedByHttp);
+            await(firstHttpList);
         }
         isListing = false;
-        return new Starvation(
-                latencies.millisAt(50),
-                latencies.millisAt(99),
+        return new RoundResult(
+                latencies.percentileMillis(50),
+                latencies.percentileMillis(99),
                 latencies.slowestNanos() / 1e6,
-                (double) lists.get() / seconds,
+                (double) grpcLists.get() / seconds,
                 (double) httpLists.get() / seconds);
     }
 
     private static void await(CompletableFuture<Void> future)
             throws IOException, InterruptedException {
         try {
-            future.get(LIMIT_SECONDS, TimeUnit.SECONDS);
+            future.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new IOException("a call failed: " + e.getCause(), e);
         }
     }
 
-    private void failed(Throwable cause) {
+    private void onFailure(Throwable cause) {
         // After the round, calls fail because close() ends them.
         if (isListing && failure.completeExceptionally(cause)) {
-            created.completeExceptionally(cause);
-            listed.completeExceptionally(cause);
-            listedByHttp.completeExceptionally(cause);
+            watchCreated.completeExceptionally(cause);
+            firstGrpcList.completeExceptionally(cause);
+            firstHttpList.completeExceptionally(cause);
             finished.countDown();
         }
     }
 
     private void watch() {
         StreamObserver<WatchRequest> requests =
-                WatchGrpc.newStub(watching)
+                WatchGrpc.newStub(watchChannel)
                         .watch(
-                                new Responses<WatchResponse>() {
+                                new ResponseObserver<WatchResponse>() {
                                     @Override
                                     public void onNext(WatchResponse response) {
                                         if (response.getCreated()) {
-                                            created.complete(null);
+                                            watchCreated.complete(null);
                                         }
                                         response.getEventsList()
                                                 .forEach(WatchUnderLists.this::recordEvent);
@@ -187,15 +189,15 @@ final class WatchUnderLists implements AutoCloseable {
                                 });
         requests.onNext(
                 WatchRequest.newBuilder()
-                        .setCreateRequest(WatchCreateRequest.newBuilder().setKey(WATCHED))
+                        .setCreateRequest(WatchCreateRequest.newBuilder().setKey(WATCHED_KEY))
                         .build());
     }
 
     private void recordEvent(Event event) {
         long sentNanos = event.getKv().getValue().asReadOnlyByteBuffer().getLong();
         latencies.record(sentNanos, System.nanoTime());
-        seen = latencies.count();
-        if (seen >= puts) {
+        seenPuts = latencies.count();
+        if (seenPuts >= totalPuts) {
             finished.countDown();
         }
     }
@@ -203,64 +205,66 @@ final class WatchUnderLists implements AutoCloseable {
     private void put() {
         byte[] now = ByteBuffer.allocate(Long.BYTES).putLong(System.nanoTime()).array();
 
-        KVGrpc.newStub(writing)
+        KVGrpc.newStub(putChannel)
                 .put(
                         PutRequest.newBuilder()
-                                .setKey(WATCHED)
+                                .setKey(WATCHED_KEY)
                                 .setValue(ByteString.copyFrom(now))
                                 .build(),
-                        new Responses<>());
+                        new ResponseObserver<>());
     }
 
     /** Starts a list through gRPC. Each list starts the next one, until the round is over. */
-    private void list() {
+    private void listByGrpc() {
         RangeRequest all =
                 RangeRequest.newBuilder()
-                        .setKey(ByteString.copyFromUtf8(FROM))
-                        .setRangeEnd(ByteString.copyFromUtf8(TO))
+                        .setKey(ByteString.copyFromUtf8(KEY_PREFIX))
+                        .setRangeEnd(ByteString.copyFromUtf8(RANGE_END))
                         .build();
         ClientCalls.asyncUnaryCall(
-                watching.newCall(LIST, CallOptions.DEFAULT),
+                watchChannel.newCall(LIST, CallOptions.DEFAULT),
                 all,
-                new Responses<Boolean>() {
+                new ResponseObserver<Boolean>() {
                     @Override
                     public void onNext(Boolean response) {
-                        lists.incrementAndGet();
-                        listed.complete(null);
+                        grpcLists.incrementAndGet();
+                        firstGrpcList.complete(null);
                     }
 
                     @Override
                     public void onCompleted() {
                         if (isListing) {
-                            list();
+                            listByGrpc();
                         }
                     }
                 });
     }
 
     private void listByHttp() {
-        String all = "{\"key\":\"%s\",\"range_end\":\"%s\"}".formatted(base64(FROM), base64(TO));
+        String all =
+                "{\"key\":\"%s\",\"range_end\":\"%s\"}"
+                        .formatted(base64(KEY_PREFIX), base64(RANGE_END));
         try {
             while (isListing) {
                 FirstRequests.readAsJson(httpEndpoint, all);
                 if (isListing) {
                     httpLists.incrementAndGet();
-                    listedByHttp.complete(null);
+                    firstHttpList.complete(null);
                 }
             }
         } catch (IOException e) {
-            failed(e);
+            onFailure(e);
         }
     }
 
     /** Receives responses. An error ends the round. */
-    private class Responses<T> implements StreamObserver<T> {
+    private class ResponseObserver<T> implements StreamObserver<T> {
         @Override
         public void onNext(T response) {}
 
         @Override
         public void onError(Throwable cause) {
-            failed(cause);
+            onFailure(cause);
         }
 
         @Override
@@ -270,24 +274,24 @@ final class WatchUnderLists implements AutoCloseable {
     @Override
     public void close() {
         isListing = false;
-        pace.shutdownNow();
-        watching.shutdownNow();
-        writing.shutdownNow();
+        putScheduler.shutdownNow();
+        watchChannel.shutdownNow();
+        putChannel.shutdownNow();
     }
 
     /** The delay of watch events during lists, in one round. */
-    record Starvation(
+    record RoundResult(
             double p50Millis,
             double p99Millis,
             double worstMillis,
-            double listsPerSecond,
+            double grpcListsPerSecond,
             double httpListsPerSecond) {
-        static final List<Figure<Starvation>> FIGURES =
+        static final List<Figure<RoundResult>> FIGURES =
                 List.of(
-                        new Figure<>("event after put, p50, ms", Starvation::p50Millis),
-                        new Figure<>("event after put, p99, ms", Starvation::p99Millis),
-                        new Figure<>("event after put, worst, ms", Starvation::worstMillis),
-                        new Figure<>("lists by gRPC per second", Starvation::listsPerSecond),
-                        new Figure<>("lists by HTTP per second", Starvation::httpListsPerSecond));
+                        new Figure<>("event after put, p50, ms", RoundResult::p50Millis),
+                        new Figure<>("event after put, p99, ms", RoundResult::p99Millis),
+                        new Figure<>("event after put, worst, ms", RoundResult::worstMillis),
+                        new Figure<>("lists by gRPC per second", RoundResult::grpcListsPerSecond),
+                        new Figure<>("lists by HTTP per second", RoundResult::httpListsPerSecond));
     }
 }

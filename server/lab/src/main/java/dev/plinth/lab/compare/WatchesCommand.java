@@ -21,7 +21,8 @@ import java.util.function.IntFunction;
 
 /**
  * {@code bench watches}: measures how many events per second reach many watchers, and how much CPU
- * time they cost the server.
+ * time they cost the server. A <em>peer</em> is one of the servers that are compared, not a peer in
+ * raft.
  */
 final class WatchesCommand extends PeerMeasurement {
     private static final int STREAMS = 100;
@@ -33,12 +34,14 @@ final class WatchesCommand extends PeerMeasurement {
         CATCH_UP
     }
 
-    private record Delivery(double eventsPerSecond, double cpuPerMillion) {
+    private record Delivery(double eventsPerSecond, double cpuSecondsPerMillion) {
         static final List<Figure<Delivery>> FIGURES =
                 List.of(
                         new Figure<>(
-                                "events per second", Delivery::eventsPerSecond, /* isRate= */ true),
-                        new Figure<>("CPU s per million events", Delivery::cpuPerMillion));
+                                "events per second",
+                                Delivery::eventsPerSecond,
+                                /* isHigherBetter= */ true),
+                        new Figure<>("CPU s per million events", Delivery::cpuSecondsPerMillion));
     }
 
     /** Causes the same events each time, and returns their number when all have arrived. */
@@ -51,40 +54,40 @@ final class WatchesCommand extends PeerMeasurement {
      * Causes events for watchers that stay open, and returns their number when all have arrived.
      */
     @FunctionalInterface
-    private interface Puts {
+    private interface OpenWatchersBurst {
         long deliver(WatchFanOut watchers) throws IOException, InterruptedException;
     }
 
     private final PeerFlags peerFlags;
     private final List<Case> cases;
-    private final int watchers;
-    private final int puts;
+    private final int watcherCount;
+    private final int putsPerBurst;
     private final int clients;
     private final int lateWatchers;
-    private final int history;
+    private final int missedRevisions;
     private final int valueSize;
     private final int rounds;
-    private final int seconds;
+    private final int roundSeconds;
     private final int warmUpSeconds;
 
     private WatchesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        cases = flags.choices("case", Case.values(), PeerMeasurement::word);
-        watchers = flags.count("watchers", /* min= */ 1);
-        puts = flags.count("puts", /* min= */ 1);
+        cases = flags.choices("case", Case.values(), PeerMeasurement::flagValue);
+        watcherCount = flags.count("watchers", /* min= */ 1);
+        putsPerBurst = flags.count("puts", /* min= */ 1);
         clients = flags.count("clients", /* min= */ 1);
         lateWatchers = flags.count("late-watchers", /* min= */ 1);
-        history = flags.count("history", /* min= */ 1);
+        missedRevisions = flags.count("history", /* min= */ 1);
         valueSize = flags.count("val-size", /* min= */ 0);
         rounds = flags.count("rounds", /* min= */ 1);
-        seconds = flags.count("seconds", /* min= */ 0);
+        roundSeconds = flags.count("seconds", /* min= */ 0);
         warmUpSeconds = flags.count("warm-up-seconds", /* min= */ 0);
     }
 
     static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "watches",
                         "Measures how many events per second reach many watchers",
                         """
@@ -107,48 +110,51 @@ final class WatchesCommand extends PeerMeasurement {
                 Flag.count("rounds", 5, "Measured rounds"),
                 Flag.count("seconds", 1, "Minimum length of a round"),
                 Flag.count("warm-up-seconds", 4, "Minimum length of the warm-up of each case"));
-        return runs(command, console, WatchesCommand::new);
+        return withMeasurement(command, console, WatchesCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
+        try (PeerFlags.RunningPeers running = peerFlags.startAll(/* members= */ 1)) {
             for (Case each : cases) {
                 switch (each) {
-                    case ONE_KEY -> oneKey(running.peers());
-                    case MANY_KEYS -> manyKeys(running.peers());
-                    case CATCH_UP -> catchUp(running.peers());
+                    case ONE_KEY -> measureOneKey(running.peers());
+                    case MANY_KEYS -> measureManyKeys(running.peers());
+                    case CATCH_UP -> measureCatchUp(running.peers());
                 }
             }
         }
     }
 
-    private void oneKey(List<PeerCluster> peers) throws IOException, InterruptedException {
-        Workload.Requests requests = Workload.Requests.of(/* keySpace= */ 1, valueSize);
+    private void measureOneKey(List<PeerCluster> peers) throws IOException, InterruptedException {
+        Workload.Requests requests = Workload.Requests.of(/* keyCount= */ 1, valueSize);
         measureOpenWatchers(
                 String.format(
-                        Locale.ROOT, "%,d watchers of one key, bursts of %,d puts", watchers, puts),
+                        Locale.ROOT,
+                        "%,d watchers of one key, bursts of %,d puts",
+                        watcherCount,
+                        putsPerBurst),
                 peers,
                 requests,
-                open -> {
-                    open.run(puts, requests.value(), watchers);
-                    return (long) puts * watchers;
+                fanOut -> {
+                    fanOut.putAndAwaitEvents(putsPerBurst, requests.value(), watcherCount);
+                    return (long) putsPerBurst * watcherCount;
                 });
     }
 
-    private void manyKeys(List<PeerCluster> peers) throws IOException, InterruptedException {
-        Workload.Requests requests = Workload.Requests.of(watchers, valueSize);
+    private void measureManyKeys(List<PeerCluster> peers) throws IOException, InterruptedException {
+        Workload.Requests requests = Workload.Requests.of(watcherCount, valueSize);
         measureOpenWatchers(
                 String.format(
                         Locale.ROOT,
                         "%,d watchers of different keys, puts by %d clients",
-                        watchers,
+                        watcherCount,
                         clients),
                 peers,
                 requests,
-                open -> {
-                    open.putEachKey(requests, clients);
-                    return watchers;
+                fanOut -> {
+                    fanOut.putEachKey(requests, clients);
+                    return watcherCount;
                 });
     }
 
@@ -157,69 +163,70 @@ final class WatchesCommand extends PeerMeasurement {
      * measured.
      */
     private void measureOpenWatchers(
-            String title, List<PeerCluster> peers, Workload.Requests keys, Puts burst)
+            String title, List<PeerCluster> peers, Workload.Requests keys, OpenWatchersBurst burst)
             throws IOException, InterruptedException {
         IntFunction<WatchCreateRequest> watch =
                 number -> WatchCreateRequest.newBuilder().setKey(keys.key(number)).build();
-        Map<PeerCluster, WatchFanOut> open = new HashMap<>();
+        Map<PeerCluster, WatchFanOut> fanOuts = new HashMap<>();
         try {
             for (PeerCluster peer : peers) {
-                open.put(peer, open(peer, watch, watchers));
+                fanOuts.put(peer, openWatchers(peer, watch, watcherCount));
             }
-            measure(title, peers, peer -> burst.deliver(Objects.requireNonNull(open.get(peer))));
+            measure(title, peers, peer -> burst.deliver(Objects.requireNonNull(fanOuts.get(peer))));
         } finally {
-            open.values().forEach(WatchFanOut::close);
+            fanOuts.values().forEach(WatchFanOut::close);
         }
     }
 
-    private void catchUp(List<PeerCluster> peers) throws IOException, InterruptedException {
-        Workload.Requests requests = Workload.Requests.of(history, valueSize);
+    private void measureCatchUp(List<PeerCluster> peers) throws IOException, InterruptedException {
+        Workload.Requests requests = Workload.Requests.of(missedRevisions, valueSize);
         Map<PeerCluster, WatchCreateRequest> watches = new HashMap<>();
         for (PeerCluster peer : peers) {
-            long next = peer.status().getHeader().getRevision() + 1;
-            watches.put(peer, Workload.Requests.watchOfAllKeys(next));
-            ClosedLoop.put(peer.leader(), CONNECTIONS, requests, clients, history)
+            long nextRevision = peer.status().getHeader().getRevision() + 1;
+            watches.put(peer, Workload.Requests.watchOfAllKeys(nextRevision));
+            ClosedLoop.put(peer.leaderEndpoint(), CONNECTIONS, requests, clients, missedRevisions)
                     .requireNoFailure();
         }
-        long events = (long) lateWatchers * history;
+        long events = (long) lateWatchers * missedRevisions;
         measure(
                 String.format(
                         Locale.ROOT,
                         "%,d watchers that catch up on %,d revisions",
                         lateWatchers,
-                        history),
+                        missedRevisions),
                 peers,
                 peer -> {
                     WatchCreateRequest watch = Objects.requireNonNull(watches.get(peer));
-                    try (WatchFanOut late = open(peer, _ -> watch, lateWatchers)) {
+                    try (WatchFanOut late = openWatchers(peer, _ -> watch, lateWatchers)) {
                         late.awaitEvents(events);
                     }
                     return events;
                 });
     }
 
-    private static WatchFanOut open(
+    private static WatchFanOut openWatchers(
             PeerCluster peer, IntFunction<WatchCreateRequest> watch, int count)
             throws IOException, InterruptedException {
         int streams = Math.min(STREAMS, count);
         return new WatchFanOut(
-                peer.leader(), watch, count, streams, Math.min(CONNECTIONS, streams));
+                peer.leaderEndpoint(), watch, count, streams, Math.min(CONNECTIONS, streams));
     }
 
-    private void measure(String load, List<PeerCluster> peers, Burst burst)
+    private void measure(String title, List<PeerCluster> peers, Burst burst)
             throws IOException, InterruptedException {
         for (PeerCluster peer : peers) {
-            progress(load + ": " + peer.name() + " warms up");
-            var _ = round(peer, burst, warmUpSeconds);
+            progress(title + ": " + peer.name() + " warms up");
+            var _ = measureRound(peer, burst, warmUpSeconds);
         }
         print(
                 String.format(
-                        Locale.ROOT, "%s, values of %d bytes, %d rounds", load, valueSize, rounds),
+                        Locale.ROOT, "%s, values of %d bytes, %d rounds", title, valueSize, rounds),
                 Delivery.FIGURES,
-                inRounds(load, rounds, peers, peer -> round(peer, burst, seconds)));
+                measureInRounds(
+                        title, rounds, peers, peer -> measureRound(peer, burst, roundSeconds)));
     }
 
-    private static Delivery round(PeerCluster peer, Burst burst, int seconds)
+    private static Delivery measureRound(PeerCluster peer, Burst burst, int seconds)
             throws IOException, InterruptedException {
         double cpuBefore = peer.cpuSeconds();
         long start = System.nanoTime();

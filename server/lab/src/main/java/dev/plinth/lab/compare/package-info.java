@@ -16,9 +16,9 @@
  *       PacedPuts} makes puts at a steady rate, and {@code WatchFanOut} opens many watchers. Each
  *       uses one thread, so that it costs every server the same CPU time. {@code GoLoad} runs
  *       etcd's Go client, and {@code PeerCluster.connect} creates a Java client.
- *   <li><b>Repeating:</b> {@code PeerMeasurement.inRounds} measures running clusters in turn. It is
- *       based on {@code Rounds}, which also serves for a warm-up round, for a new cluster in each
- *       round, and for columns that are not servers.
+ *   <li><b>Repeating:</b> {@code PeerMeasurement.measureInRounds} measures running clusters in
+ *       turn. It is based on {@code Rounds}, which also serves for a warm-up round, for a new
+ *       cluster in each round, and for columns that are not servers.
  *   <li><b>Printing:</b> a record holds the results of one round, and a list of {@code Figure}s
  *       defines the lines of the table. {@code PeerMeasurement.print} prints their medians, ranges
  *       and ratios, and {@code RunsTable} sums up several such tables.

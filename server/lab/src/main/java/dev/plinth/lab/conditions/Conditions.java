@@ -14,14 +14,18 @@ import java.util.regex.Pattern;
  *
  * @param isSecure whether clients and peers use mutual TLS
  * @param milliCores CPU limit of each member, in thousandths of a core; 0 for none
- * @param diskWrites how many writes per second each member's disk accepts; 0 for no limit
+ * @param diskWritesPerSecond how many writes per second each member's disk accepts; 0 for no limit
  * @param roundTrip time that is added to each round trip between two members
  */
-public record Conditions(boolean isSecure, int milliCores, int diskWrites, Duration roundTrip) {
-    /** Plain text, no limits, and no distance. */
+public record Conditions(
+        boolean isSecure, int milliCores, int diskWritesPerSecond, Duration roundTrip) {
+    /** Plain text, no limits, and no added latency. */
     public static final Conditions IDEAL =
             new Conditions(
-                    /* isSecure= */ false, /* milliCores= */ 0, /* diskWrites= */ 0, Duration.ZERO);
+                    /* isSecure= */ false,
+                    /* milliCores= */ 0,
+                    /* diskWritesPerSecond= */ 0,
+                    Duration.ZERO);
 
     /** Linux accepts no quota below 1 ms per period, and the period is 100 ms. */
     private static final int MILLI_CORES_MIN = 10;
@@ -31,12 +35,12 @@ public record Conditions(boolean isSecure, int milliCores, int diskWrites, Durat
             Pattern.compile("(\\d{1,4}(?:\\.\\d{1,3})?|\\.\\d{1,3})|(\\d{1,7})m");
 
     /**
-     * The flags of a command that lets the user choose the conditions. {@code isSecure} is the
+     * The flags of a command that lets the user choose the conditions. {@code isTlsDefault} is the
      * default of {@code --tls}.
      */
-    public static Flag[] flags(boolean isSecure) {
+    public static Flag[] flags(boolean isTlsDefault) {
         return new Flag[] {
-            Flag.bool("tls", isSecure, "Use mutual TLS for clients and peers"),
+            Flag.bool("tls", isTlsDefault, "Use mutual TLS for clients and peers"),
             Flag.text(
                     "cpu-limit",
                     "",
@@ -86,12 +90,14 @@ public record Conditions(boolean isSecure, int milliCores, int diskWrites, Durat
      * Describes what differs from {@link #IDEAL}, for the title of a table. Each part starts with a
      * comma.
      */
-    public String title() {
+    public String titleSuffix() {
         return (isSecure ? ", TLS" : "")
                 + (milliCores == 0
                         ? ""
                         : ", " + decimal(milliCores, /* places= */ 3) + " cores each")
-                + (diskWrites == 0 ? "" : ", " + diskWrites + " disk writes/s each")
+                + (diskWritesPerSecond == 0
+                        ? ""
+                        : ", " + diskWritesPerSecond + " disk writes/s each")
                 + (roundTrip.isZero()
                         ? ""
                         : ", " + decimal(roundTrip.toNanos(), /* places= */ 6) + " ms apart");

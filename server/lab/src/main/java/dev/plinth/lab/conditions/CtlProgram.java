@@ -15,12 +15,13 @@ import org.jspecify.annotations.Nullable;
  */
 public record CtlProgram(String command) {
     /**
-     * Runs a request against a local cluster, and returns its output and its errors.
+     * Runs the client against a local cluster, and returns its output and its errors.
      *
      * @param tls null for plain text
      * @throws IOException if the exit code is not 0
      */
-    public String run(List<String> endpoints, @Nullable LoopbackCertificate tls, String... request)
+    public String run(
+            List<String> endpoints, @Nullable LoopbackCertificate tls, String... arguments)
             throws IOException, InterruptedException {
         List<String> words = new ArrayList<>(List.of(command.strip().split("\\s+")));
         words.add("--endpoints=" + String.join(",", endpoints));
@@ -29,7 +30,7 @@ public record CtlProgram(String command) {
             words.add("--cert=" + tls.certificate());
             words.add("--key=" + tls.key());
         }
-        words.addAll(List.of(request));
+        words.addAll(List.of(arguments));
         ProcessBuilder builder =
                 new ProcessBuilder(words)
                         .redirectInput(new File("/dev/null"))

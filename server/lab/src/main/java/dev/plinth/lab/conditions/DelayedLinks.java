@@ -20,15 +20,18 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Puts distance between the members of a local cluster. It forwards TCP connections on loopback and
+ * Adds latency between the members of a local cluster. It forwards TCP connections on loopback and
  * holds back all bytes for half a round trip in each direction. Unlike the kernel's traffic
  * control, this needs no root and leaves the clients' connections alone.
  */
 public final class DelayedLinks implements AutoCloseable {
-    /** Reading pauses while the other side is this far behind, like a sender with a full window. */
+    /**
+     * Reading pauses while this many bytes wait to be written to the other side, like TCP with a
+     * full window.
+     */
     private static final WriteBufferWaterMark WINDOW = new WriteBufferWaterMark(2 << 20, 4 << 20);
 
-    private final EventLoopGroup thread =
+    private final EventLoopGroup eventLoop =
             new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
     private final long delayNanos;
 
@@ -38,13 +41,13 @@ public final class DelayedLinks implements AutoCloseable {
     }
 
     /**
-     * Listens at a port on loopback, and forwards each connection to the port {@code target}, with
-     * the delay.
+     * Listens at a port on loopback, and forwards each connection to {@code targetPort}, with the
+     * delay.
      */
-    public void forward(int port, int target) throws IOException {
+    public void forward(int port, int targetPort) throws IOException {
         ChannelFuture bound =
                 new ServerBootstrap()
-                        .group(thread)
+                        .group(eventLoop)
                         .channel(EpollServerSocketChannel.class)
                         // Reading begins once the connection to the target is open.
                         .childOption(ChannelOption.AUTO_READ, false)
@@ -53,7 +56,7 @@ public final class DelayedLinks implements AutoCloseable {
                                 new ChannelInitializer<Channel>() {
                                     @Override
                                     protected void initChannel(Channel accepted) {
-                                        connect(accepted, target);
+                                        connect(accepted, targetPort);
                                     }
                                 })
                         .bind(InetAddress.getLoopbackAddress(), port)
@@ -64,14 +67,14 @@ public final class DelayedLinks implements AutoCloseable {
         }
     }
 
-    private void connect(Channel accepted, int target) {
+    private void connect(Channel accepted, int targetPort) {
         ChannelFuture dialled =
                 new Bootstrap()
-                        .group(thread)
+                        .group(eventLoop)
                         .channel(EpollSocketChannel.class)
                         .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WINDOW)
                         .handler(new Forwarder(accepted))
-                        .connect(InetAddress.getLoopbackAddress(), target);
+                        .connect(InetAddress.getLoopbackAddress(), targetPort);
         accepted.pipeline().addLast(new Forwarder(dialled.channel()));
         var _ =
                 dialled.addListener(outcome -> {
@@ -96,7 +99,7 @@ public final class DelayedLinks implements AutoCloseable {
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object bytes) {
-            later(() -> {
+            runAfterDelay(() -> {
                 var _ = other.writeAndFlush(bytes);
             });
         }
@@ -108,24 +111,25 @@ public final class DelayedLinks implements AutoCloseable {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            later(() -> {
+            runAfterDelay(() -> {
                 var _ = other.close();
             });
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            // A member has reset its connection. The other member sees that as the end of its own.
+            // A member has reset its connection. Closing it also closes the other member's
+            // connection.
             var _ = context.close();
         }
 
-        private void later(Runnable task) {
+        private void runAfterDelay(Runnable task) {
             var _ = other.eventLoop().schedule(task, delayNanos, TimeUnit.NANOSECONDS);
         }
     }
 
     @Override
     public void close() {
-        thread.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
+        eventLoop.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
     }
 }

@@ -2,7 +2,7 @@ package dev.plinth.lab.conditions;
 
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.server.tls.SelfSigned;
+import dev.plinth.server.tls.SelfSignedCertificate;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,8 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A self-signed certificate for 127.0.0.1. All members and clients of a local cluster show it, and
- * it is the only certificate authority that they trust.
+ * A self-signed certificate for 127.0.0.1. All members and clients of a local cluster present it,
+ * and it is the only certificate authority that they trust.
  */
 public record LoopbackCertificate(Path certificate, Path key) {
     public static LoopbackCertificate make(Path folder) throws IOException {
@@ -28,7 +28,8 @@ public record LoopbackCertificate(Path certificate, Path key) {
      */
     public static LoopbackCertificate make(Path folder, List<String> hosts) throws IOException {
         try {
-            SelfSigned made = SelfSigned.withSmallKey(hosts, Instant.now(), new SecureRandom());
+            SelfSignedCertificate made =
+                    SelfSignedCertificate.withSmallKey(hosts, Instant.now(), new SecureRandom());
             Path key =
                     Files.createFile(
                             folder.resolve("key.pem"),
@@ -45,11 +46,11 @@ public record LoopbackCertificate(Path certificate, Path key) {
     /** The flags with which a member demands certificates from clients and peers. */
     public List<String> memberFlags() {
         List<String> flags = new ArrayList<>();
-        for (String side : List.of("--", "--peer-")) {
-            flags.add(side + "cert-file=" + certificate);
-            flags.add(side + "key-file=" + key);
-            flags.add(side + "trusted-ca-file=" + certificate);
-            flags.add(side + "client-cert-auth=true");
+        for (String prefix : List.of("--", "--peer-")) {
+            flags.add(prefix + "cert-file=" + certificate);
+            flags.add(prefix + "key-file=" + key);
+            flags.add(prefix + "trusted-ca-file=" + certificate);
+            flags.add(prefix + "client-cert-auth=true");
         }
         return flags;
     }
@@ -67,7 +68,7 @@ public record LoopbackCertificate(Path certificate, Path key) {
                             key,
                             /* serverName= */ null,
                             /* skipsVerification= */ false)
-                    .context();
+                    .grpcContext();
         } catch (GeneralSecurityException e) {
             throw new IOException("cannot use " + certificate + ": " + e, e);
         }

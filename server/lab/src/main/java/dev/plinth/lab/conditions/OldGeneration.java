@@ -18,9 +18,8 @@ public final class OldGeneration {
     private OldGeneration() {}
 
     /**
-     * Bytes in use, including garbage that has not been collected yet; NaN if the process is not
-     * Java or uses another garbage collector than Serial and Parallel, or if there is no {@code
-     * jcmd}.
+     * Returns the bytes in use, including garbage that has not been collected yet. Returns NaN
+     * unless {@code jcmd} exists and the process is a JVM with the Serial or Parallel collector.
      */
     public static double usedBytes(long pid) throws IOException, InterruptedException {
         Path tool = Path.of(System.getProperty("java.home"), "bin", "jcmd");

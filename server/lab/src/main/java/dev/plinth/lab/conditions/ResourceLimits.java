@@ -27,7 +27,7 @@ public final class ResourceLimits implements AutoCloseable {
     private final List<Path> groups = new ArrayList<>();
 
     /** The control file with the limit of disk writes; null if writes have no limit. */
-    private @Nullable Path writeLimit;
+    private @Nullable Path writeLimitFile;
 
     /** The limited disk, as MAJOR:MINOR. */
     private String disk = "";
@@ -38,7 +38,8 @@ public final class ResourceLimits implements AutoCloseable {
     }
 
     /**
-     * Creates the groups that the conditions need, which may be none.
+     * Creates the control groups for the limits in a benchmark's {@link Conditions}. Without
+     * limits, it creates none.
      *
      * @param device the entry in /sys/dev/block of the file system with the member's data
      * @throws IOException if the groups cannot be created, usually because only root may do so
@@ -50,9 +51,9 @@ public final class ResourceLimits implements AutoCloseable {
             if (conditions.milliCores() > 0) {
                 limits.limitCpu(conditions.milliCores() * PERIOD_MICROS / 1000);
             }
-            if (conditions.diskWrites() > 0) {
+            if (conditions.diskWritesPerSecond() > 0) {
                 limits.prepareWriteLimit(wholeDisk(device));
-                limits.limitWrites(conditions.diskWrites());
+                limits.limitWrites(conditions.diskWritesPerSecond());
             }
             return limits;
         } catch (IOException e) {
@@ -83,7 +84,7 @@ public final class ResourceLimits implements AutoCloseable {
     }
 
     private void limitCpu(long quotaMicros) throws IOException {
-        Path group = group("cpu");
+        Path group = ensureGroup("cpu");
         if (isVersion2) {
             Files.writeString(group.resolve("cpu.max"), quotaMicros + " " + PERIOD_MICROS);
         } else {
@@ -92,19 +93,19 @@ public final class ResourceLimits implements AutoCloseable {
         }
     }
 
-    private void prepareWriteLimit(String numbers) throws IOException {
-        disk = numbers;
-        writeLimit =
+    private void prepareWriteLimit(String majorMinor) throws IOException {
+        disk = majorMinor;
+        writeLimitFile =
                 isVersion2
-                        ? group("io").resolve("io.max")
-                        : group("blkio").resolve("blkio.throttle.write_iops_device");
+                        ? ensureGroup("io").resolve("io.max")
+                        : ensureGroup("blkio").resolve("blkio.throttle.write_iops_device");
     }
 
     /** Changes the limit of disk writes, if the conditions had one. */
     public void limitWrites(int perSecond) throws IOException {
-        if (writeLimit != null) {
+        if (writeLimitFile != null) {
             // Unlike a channel, a stream is not closed by an interrupt.
-            try (OutputStream out = new FileOutputStream(writeLimit.toFile())) {
+            try (OutputStream out = new FileOutputStream(writeLimitFile.toFile())) {
                 out.write(
                         (disk + (isVersion2 ? " wiops=" : " ") + perSecond)
                                 .getBytes(StandardCharsets.US_ASCII));
@@ -116,7 +117,7 @@ public final class ResourceLimits implements AutoCloseable {
      * Returns the group for a controller, which it creates if needed. Version 1 has a tree for each
      * controller. In version 2, a process is in a single group.
      */
-    private Path group(String controller) throws IOException {
+    private Path ensureGroup(String controller) throws IOException {
         if (isVersion2) {
             Files.writeString(mount.resolve("cgroup.subtree_control"), "+" + controller);
         }
@@ -129,9 +130,10 @@ public final class ResourceLimits implements AutoCloseable {
 
     /**
      * Wraps a command so that it runs under the limits from its first instruction, because both Go
-     * and Java choose the number of their threads at the start. The process keeps its id.
+     * and Java choose the number of their threads at the start. The command runs with the wrapper's
+     * PID.
      */
-    public List<String> apply(List<String> command) {
+    public List<String> wrapCommand(List<String> command) {
         List<String> words = new ArrayList<>();
         for (Path group : groups) {
             String processes = group.resolve("cgroup.procs").toString();

@@ -12,14 +12,14 @@ final class CallSites {
     private CallSites() {}
 
     /**
-     * Returns the name of the innermost method of Plinth, followed by that of the library's method
-     * that did the work for it, if any. For a stack without Plinth's code, it names the library's
-     * method, or else the innermost frame.
+     * Returns the name of the innermost method of Plinth. If that method called a library, the name
+     * of the innermost library method follows. For a stack without Plinth's code, it returns only
+     * the library method. If there is none either, it returns the innermost frame.
      *
      * @param frames a stack as "package.Class.method", from the innermost frame outwards
      */
     static String of(List<String> frames) {
-        String library = "";
+        String libraryMethod = "";
         for (String frame : frames) {
             if (isJdk(frame) || frame.contains("$$Lambda")) {
                 continue;
@@ -29,14 +29,15 @@ final class CallSites {
             }
             // The classes of the API are protobuf's generated code.
             if (frame.startsWith("dev.plinth.") && !frame.startsWith("dev.plinth.api.")) {
-                return withoutPackage(frame) + (library.isEmpty() ? "" : ", through " + library);
+                return withoutPackage(frame)
+                        + (libraryMethod.isEmpty() ? "" : ", through " + libraryMethod);
             }
-            if (library.isEmpty()) {
-                library = withoutPackage(frame);
+            if (libraryMethod.isEmpty()) {
+                libraryMethod = withoutPackage(frame);
             }
         }
-        if (!library.isEmpty()) {
-            return library;
+        if (!libraryMethod.isEmpty()) {
+            return libraryMethod;
         }
         return frames.isEmpty() ? "the JVM" : withoutPackage(frames.getFirst());
     }

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 
 /**
- * Counts the context switches of processes, from its creation until it is closed.
+ * Counts the context switches of processes, from this object's creation until it is closed.
  *
  * <p>Linux shows them only per thread, and only while the thread lives. So this class also reads
  * them periodically, and keeps the last reading of a thread that has ended. Thread-safe.
@@ -25,13 +25,13 @@ public final class ContextSwitches implements AutoCloseable {
      */
     private static final Duration PERIOD = Duration.ofSeconds(5);
 
-    private record Reading(String thread, long voluntary, long forced) {}
+    private record Reading(String threadName, long voluntary, long forced) {}
 
     private final List<Long> pids;
 
-    // The readings at the start and the latest ones, by each thread's folder in /proc.
-    private final Map<Path, Reading> first;
-    private final Map<Path, Reading> last = new HashMap<>();
+    // The key of both maps is a thread's folder in /proc.
+    private final Map<Path, Reading> initialReadings;
+    private final Map<Path, Reading> latestReadings = new HashMap<>();
 
     private final Thread reader;
 
@@ -39,11 +39,15 @@ public final class ContextSwitches implements AutoCloseable {
     public ContextSwitches(List<Long> pids) {
         this.pids = pids;
         read();
-        first = Map.copyOf(last);
-        reader = Thread.ofPlatform().name("context-switches").daemon().start(this::readAlways);
+        initialReadings = Map.copyOf(latestReadings);
+        reader =
+                Thread.ofPlatform().name("context-switches").daemon().start(this::readPeriodically);
     }
 
-    /** All switches, by the names of the threads without their numbers. */
+    /**
+     * All switches, by thread name. Threads whose names differ only in a trailing number are added
+     * up.
+     */
     public Tally all() {
         return tally(reading -> reading.voluntary + reading.forced);
     }
@@ -58,16 +62,16 @@ public final class ContextSwitches implements AutoCloseable {
 
     private synchronized Tally tally(ToLongFunction<Reading> count) {
         Map<String, Double> byName = new HashMap<>();
-        last.forEach((thread, now) -> {
-            Reading before = first.get(thread);
+        latestReadings.forEach((thread, now) -> {
+            Reading before = initialReadings.get(thread);
             double added =
                     count.applyAsLong(now) - (before == null ? 0 : count.applyAsLong(before));
-            byName.merge(now.thread.replaceFirst("[-#\\d]+$", ""), added, Double::sum);
+            byName.merge(now.threadName.replaceFirst("[-#\\d]+$", ""), added, Double::sum);
         });
         return new Tally(byName);
     }
 
-    private void readAlways() {
+    private void readPeriodically() {
         try {
             while (true) {
                 Thread.sleep(PERIOD);
@@ -92,7 +96,7 @@ public final class ContextSwitches implements AutoCloseable {
     private void readThread(Path thread) {
         try {
             String status = Files.readString(thread.resolve("status"), StandardCharsets.ISO_8859_1);
-            last.put(
+            latestReadings.put(
                     thread,
                     new Reading(
                             field(status, "Name:"),

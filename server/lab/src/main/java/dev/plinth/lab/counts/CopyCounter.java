@@ -9,11 +9,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts how often a member copies the values of puts, for {@code bench counts}. {@link CopyCalls}
- * makes every bulk copy in the JVM call this class. It counts only the bytes of marked values,
- * which the benchmark has filled with {@link #MARK}. Keys, headers and index nodes therefore do not
- * count, and a value that is copied in pieces counts once. For other copies, this class allocates
- * nothing. Thread-safe.
+ * Counts how often a member copies the values of puts, for {@code bench counts}. {@link
+ * CopyTransformer} makes every bulk copy in the JVM call this class. It counts only the bytes of
+ * marked values, which the benchmark has filled with {@link #MARK}. Keys, headers and index nodes
+ * therefore do not count, and a value that is copied in pieces counts once. For other copies, this
+ * class allocates nothing. Thread-safe.
  */
 public final class CopyCounter {
     /** A marked value consists of this byte. */
@@ -74,8 +74,8 @@ public final class CopyCounter {
     }
 
     /**
-     * Counts the bytes in long runs of the mark. It tests only every 32nd byte, which cannot miss
-     * such a run.
+     * Counts the bytes in runs of at least 32 marks. The search tests every 32nd byte, and so
+     * cannot miss such a run. From each hit, it scans in both directions for the ends of the run.
      */
     private static long markedBytes(@Nullable Object base, long start, long end) {
         long marked = 0;

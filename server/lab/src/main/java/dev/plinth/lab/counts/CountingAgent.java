@@ -24,23 +24,26 @@ import org.jspecify.annotations.Nullable;
  * do. The response is {@link #DONE} and the result, or the text of an error.
  */
 public final class CountingAgent {
-    static final String THREAD = "counting-agent";
+    static final String THREAD_NAME = "counting-agent";
     static final String DONE = "done\n";
 
     /** Without thread-local allocation buffers, the JVM reports every object with this event. */
     static final String OBJECT_EVENT = "jdk.ObjectAllocationOutsideTLAB";
 
-    static final String LOSS_EVENT = "jdk.DataLoss";
+    static final String DATA_LOSS_EVENT = "jdk.DataLoss";
 
-    /** Asks for a line per site: the marked bytes that it has copied, a tab, and its name. */
-    static final int COPIES = 'c';
+    /**
+     * Asks for a line per call site: the bytes that {@link CopyCounter} has counted for it, a tab,
+     * and its name.
+     */
+    static final int REPORT_COPIES = 'c';
 
     static final int START_RECORDING = 'r';
 
     /** Asks to end the recording of objects, and to write it to {@link #recordingFile}. */
     static final int END_RECORDING = 'e';
 
-    private final CopyCalls copyCalls = new CopyCalls();
+    private final CopyTransformer transformer = new CopyTransformer();
     private final Path folder;
     private @Nullable Recording recording;
 
@@ -64,18 +67,18 @@ public final class CountingAgent {
         ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         listener.bind(
                 UnixDomainSocketAddress.of(socket(agent.folder, ProcessHandle.current().pid())));
-        Thread.ofPlatform().name(THREAD).daemon().start(() -> agent.serve(listener));
+        Thread.ofPlatform().name(THREAD_NAME).daemon().start(() -> agent.serve(listener));
     }
 
     private void rewriteClasses(Instrumentation jvm)
             throws IOException, UnmodifiableClassException {
-        // The counter and the rewriter run once first, so that neither needs a class while that
-        // class is being loaded.
+        // Run the counter and the transformer once, to load the classes that they need. Otherwise
+        // they could need a class while that class is being loaded.
         CopyCounter.cloned(new byte[Byte.MAX_VALUE]);
         try (InputStream sample = Object.class.getResourceAsStream("/java/util/Arrays.class")) {
-            var _ = copyCalls.rewrite(Objects.requireNonNull(sample).readAllBytes());
+            var _ = transformer.rewrite(Objects.requireNonNull(sample).readAllBytes());
         }
-        jvm.addTransformer(copyCalls, /* canRetransform= */ true);
+        jvm.addTransformer(transformer, /* canRetransform= */ true);
         List<Class<?>> loaded = new ArrayList<>();
         for (Class<?> each : jvm.getAllLoadedClasses()) {
             // Leave out the JDK's class-file API, which the rewriter itself uses.
@@ -104,18 +107,18 @@ public final class CountingAgent {
     }
 
     private String execute(int request) throws IOException {
-        if (copyCalls.failure() != null) {
-            throw new IOException("cannot count the copies of " + copyCalls.failure());
+        if (transformer.failure() != null) {
+            throw new IOException("cannot count the copies of " + transformer.failure());
         }
         StringBuilder result = new StringBuilder();
         switch (request) {
-            case COPIES ->
+            case REPORT_COPIES ->
                     CopyCounter.bytesBySite()
                             .forEach((site, bytes) -> result.append(bytes + "\t" + site + "\n"));
             case START_RECORDING -> {
                 recording = new Recording();
                 recording.enable(OBJECT_EVENT).withStackTrace();
-                recording.enable(LOSS_EVENT);
+                recording.enable(DATA_LOSS_EVENT);
                 recording.start();
             }
             case END_RECORDING -> {

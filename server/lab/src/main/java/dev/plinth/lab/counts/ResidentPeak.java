@@ -21,7 +21,7 @@ public final class ResidentPeak implements AutoCloseable {
     private final ScheduledExecutorService timer =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("resident-peak").factory());
-    private volatile long highest;
+    private volatile long peakBytes;
 
     /** Starts sampling. The process does not have to run yet. */
     public ResidentPeak(Source source) {
@@ -31,7 +31,7 @@ public final class ResidentPeak implements AutoCloseable {
 
     private void sample() {
         try {
-            highest = Math.max(highest, source.anonymousBytes());
+            peakBytes = Math.max(peakBytes, source.anonymousBytes());
         } catch (IOException _) {
             // The process does not run now. Keep the peak.
         }
@@ -39,7 +39,7 @@ public final class ResidentPeak implements AutoCloseable {
 
     /** The peak so far, in bytes. */
     public long bytes() {
-        return highest;
+        return peakBytes;
     }
 
     @Override

@@ -6,15 +6,15 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * A count of copies, objects or context switches, divided among the sites that caused it. A site is
- * the name of a method or of a thread.
+ * A count of copies, objects or context switches, broken down by the sites that caused it. A site
+ * is the name of a method or of a thread.
  */
 public record Tally(Map<String, Double> bySite) {
     /** Nothing counted. */
     public static final Tally NONE = new Tally(Map.of());
 
     /** The text leaves out smaller counts, which it would print as 0.00. */
-    private static final double VISIBLE = 0.005;
+    private static final double PRINTED_COUNT_MIN = 0.005;
 
     public double total() {
         return bySite.values().stream().mapToDouble(Double::doubleValue).sum();
@@ -35,7 +35,7 @@ public record Tally(Map<String, Double> bySite) {
     /** One line per site, the largest first. */
     public String text() {
         return bySite.entrySet().stream()
-                .filter(site -> Math.abs(site.getValue()) >= VISIBLE)
+                .filter(site -> Math.abs(site.getValue()) >= PRINTED_COUNT_MIN)
                 .sorted(
                         Map.Entry.<String, Double>comparingByValue()
                                 .reversed()

@@ -26,8 +26,9 @@ import java.util.Locale;
 
 /**
  * {@code bench keyspaces}: measures what keyspaces cost, how fast they start, and how much they
- * disturb each other. The help lists the cases. Separate clusters of another server can serve as a
- * reference.
+ * disturb each other. The help lists the cases. A <em>peer</em> is a server program given with
+ * {@code --peer}. The last peer runs the keyspaces. If there are two, the first runs as separate
+ * clusters, for reference.
  */
 public final class KeyspacesCommand extends PeerMeasurement {
     private static final int MEMBERS = 3;
@@ -56,55 +57,58 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private final List<Case> cases;
 
     /** The name of the last peer, which has the keyspaces. */
-    private final String server;
+    private final String serverName;
 
-    private final int keyspaces;
-    private final int clusters;
+    private final int keyspaceCount;
+    private final int referenceClusterCount;
 
-    /** The least number of keyspaces for the cases kill, waiting and restart. */
-    private final int many;
+    /**
+     * The least number of keyspaces for the cases {@code kill}, {@code waiting} and {@code
+     * restart}.
+     */
+    private final int recoveryKeyspaces;
 
     private final int kills;
-    private final int connections;
+    private final int connectionsPerKeyspace;
     private final SnapshotRates snapshots;
     private final Requests data;
 
-    // The cases idle and load run for the settling time, and are then measured for the window.
-    private final Duration settling;
-    private final Duration window;
+    // IDLE and LOAD first run for settleTime, and are then measured for measureTime.
+    private final Duration settleTime;
+    private final Duration measureTime;
 
-    private final Duration neighbourPhase;
+    private final Duration neighbourPhaseTime;
 
     private KeyspacesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         this.console = console;
         peerFlags = new PeerFlags(flags);
-        peerFlags.separateHosts();
+        peerFlags.useAddressPerMember();
         if (peerFlags.names().size() > 2) {
             throw new CommandFailure(
                     "give at most two --peer: the server to compare with, then Plinth");
         }
-        server = peerFlags.names().getLast();
-        cases = flags.choices("case", Case.values(), PeerMeasurement::word);
-        // Leave room for the additional keyspace of the case neighbour.
-        keyspaces = flags.count("keyspaces", /* min= */ 1, Catalog.KEYSPACES_MAX - 1);
-        clusters = flags.count("clusters", /* min= */ 1);
-        many = flags.count("many", /* min= */ 1, Catalog.KEYSPACES_MAX);
+        serverName = peerFlags.names().getLast();
+        cases = flags.choices("case", Case.values(), PeerMeasurement::flagValue);
+        // Leave room for the additional keyspace of NEIGHBOUR.
+        keyspaceCount = flags.count("keyspaces", /* min= */ 1, Catalog.KEYSPACES_MAX - 1);
+        referenceClusterCount = flags.count("clusters", /* min= */ 1);
+        recoveryKeyspaces = flags.count("many", /* min= */ 1, Catalog.KEYSPACES_MAX);
         kills = flags.count("kills", /* min= */ 1);
-        connections = flags.count("connections", /* min= */ 1);
+        connectionsPerKeyspace = flags.count("connections", /* min= */ 1);
         snapshots =
                 new SnapshotRates(
                         flags.text("ctl"), flags.count("snapshot-mb", /* min= */ 1, 100_000));
         data = Requests.of(flags.count("keys", /* min= */ 1), VALUE_BYTES);
-        settling = Duration.ofSeconds(flags.count("settle-seconds", /* min= */ 0));
-        window = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
-        neighbourPhase = Duration.ofSeconds(flags.count("neighbour-seconds", /* min= */ 1));
+        settleTime = Duration.ofSeconds(flags.count("settle-seconds", /* min= */ 0));
+        measureTime = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
+        neighbourPhaseTime = Duration.ofSeconds(flags.count("neighbour-seconds", /* min= */ 1));
     }
 
     /** The command. It has none of the flags of the other benchmarks. */
     public static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                         "keyspaces",
                         "Measures many keyspaces in one cluster, beside as many clusters",
                         """
@@ -146,34 +150,33 @@ public final class KeyspacesCommand extends PeerMeasurement {
                         "How long idle and load run before they are measured"),
                 Flag.count("seconds", 30, "How long idle and load are measured"),
                 Flag.count("neighbour-seconds", 5, "How long each phase of neighbour takes"));
-        return runs(command, console, KeyspacesCommand::new);
+        return withMeasurement(command, console, KeyspacesCommand::new);
     }
 
-    /** Whether the user has chosen any of these cases. */
-    private boolean hasAny(Case... some) {
-        return List.of(some).stream().anyMatch(cases::contains);
+    private boolean isAnyChosen(Case... candidates) {
+        return List.of(candidates).stream().anyMatch(cases::contains);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
         Reference reference =
-                peerFlags.names().size() > 1 && hasAny(Case.IDLE, Case.LOAD)
+                peerFlags.names().size() > 1 && isAnyChosen(Case.IDLE, Case.LOAD)
                         ? measureClusters(peerFlags.names().getFirst())
                         : new Reference(/* name= */ "", UNKNOWN, UNKNOWN);
-        progress("starting " + server);
-        try (PeerFlags.Running running = peerFlags.startAlone(server, MEMBERS);
-                SharedCluster cluster = new SharedCluster(running.only())) {
-            if (hasAny(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
+        progress("starting " + serverName);
+        try (PeerFlags.RunningPeers running = peerFlags.startAlone(serverName, MEMBERS);
+                SharedCluster cluster = new SharedCluster(running.onlyPeer())) {
+            if (isAnyChosen(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
                 measureKeyspaces(running.peers(), cluster, reference);
             }
-            if (hasAny(Case.SNAPSHOT)) {
-                var _ = growTo(cluster, cluster.size() + 1);
+            if (isAnyChosen(Case.SNAPSHOT)) {
+                var _ = growTo(cluster, cluster.keyspaceCount() + 1);
                 progress("snapshot");
                 print(snapshots.measure(running, cluster).text());
                 cluster.deleteLast();
             }
-            if (hasAny(Case.WAITING, Case.RESTART, Case.KILL)) {
-                var _ = growTo(cluster, many);
+            if (isAnyChosen(Case.WAITING, Case.RESTART, Case.KILL)) {
+                var _ = growTo(cluster, recoveryKeyspaces);
                 measureRecovery(cluster);
             }
         }
@@ -184,68 +187,84 @@ public final class KeyspacesCommand extends PeerMeasurement {
      * that neither takes CPU time from the other.
      */
     private Reference measureClusters(String name) throws IOException, InterruptedException {
-        List<PeerFlags.Running> started = new ArrayList<>();
+        List<PeerFlags.RunningPeers> started = new ArrayList<>();
         List<PeerCluster> all = new ArrayList<>();
         try {
-            try (WorkProgress count = begin("starting " + clusters + " clusters of " + name)) {
-                while (all.size() < clusters) {
+            try (WorkProgress progressBar =
+                    startProgressBar(
+                            "starting " + referenceClusterCount + " clusters of " + name)) {
+                while (all.size() < referenceClusterCount) {
                     started.add(peerFlags.startAlone(name, MEMBERS));
                     all.addAll(started.getLast().peers());
-                    count.update(all.size(), clusters);
+                    progressBar.update(all.size(), referenceClusterCount);
                 }
             }
             List<String> endpoints =
                     all.stream().map(each -> each.members().getFirst().endpoint()).toList();
-            Usage idle = hasAny(Case.IDLE) ? usage("idle: " + name, all) : UNKNOWN;
-            Usage loaded = hasAny(Case.LOAD) ? underLoad(name, all, endpoints) : UNKNOWN;
-            return new Reference(name, idle.times(1.0 / clusters), loaded.times(1.0 / clusters));
+            Usage idle = isAnyChosen(Case.IDLE) ? measureUsage("idle: " + name, all) : UNKNOWN;
+            Usage loaded =
+                    isAnyChosen(Case.LOAD) ? measureUnderLoad(name, all, endpoints) : UNKNOWN;
+            return new Reference(
+                    name,
+                    idle.scaledBy(1.0 / referenceClusterCount),
+                    loaded.scaledBy(1.0 / referenceClusterCount));
         } finally {
             // An orderly stop would take seconds for each cluster.
             all.forEach(each -> each.members().forEach(PeerProcess::kill));
-            for (PeerFlags.Running each : started) {
+            for (PeerFlags.RunningPeers each : started) {
                 each.close();
             }
         }
     }
 
     /**
-     * Measures the cases create, idle, load, connections and neighbour.
+     * Measures the cases {@code create}, {@code idle}, {@code load}, {@code connections} and {@code
+     * neighbour}.
      *
-     * @param own the members of {@code cluster}, as a list of one cluster
+     * @param processes a list with just the {@link PeerCluster} whose processes run {@code cluster}
      */
-    private void measureKeyspaces(List<PeerCluster> own, SharedCluster cluster, Reference reference)
+    private void measureKeyspaces(
+            List<PeerCluster> processes, SharedCluster cluster, Reference reference)
             throws IOException, InterruptedException {
-        Usage empty = hasAny(Case.IDLE) ? Usage.of(own, Duration.ofSeconds(1)) : UNKNOWN;
+        Usage empty =
+                isAnyChosen(Case.IDLE) ? Usage.measure(processes, Duration.ofSeconds(1)) : UNKNOWN;
         Latencies first = growTo(cluster, 1);
-        Latencies others = growTo(cluster, keyspaces);
-        if (hasAny(Case.CREATE)) {
+        Latencies others = growTo(cluster, keyspaceCount);
+        if (isAnyChosen(Case.CREATE)) {
             print(
-                    new Report(
-                                    "create until the first put, " + keyspaces + " keyspaces",
-                                    server,
+                    new KeyspacesReport(
+                                    "create until the first put, " + keyspaceCount + " keyspaces",
+                                    serverName,
                                     /* reference= */ "")
                             .atMost(
                                     "the cluster's first keyspace, s",
-                                    seconds(first, 100),
+                                    secondsAtPercentile(first, 100),
                                     /* limit= */ 1)
-                            .atMost("the others: median, s", seconds(others, 50), /* limit= */ 1)
-                            .atMost("the others: maximum, s", seconds(others, 100), /* limit= */ 1)
+                            .atMost(
+                                    "the others: median, s",
+                                    secondsAtPercentile(others, 50),
+                                    /* limit= */ 1)
+                            .atMost(
+                                    "the others: maximum, s",
+                                    secondsAtPercentile(others, 100),
+                                    /* limit= */ 1)
                             .text());
         }
-        if (hasAny(Case.IDLE)) {
-            Usage all = usage("idle: " + server, own).above(empty);
-            printIdle(all.times(1.0 / keyspaces / MEMBERS), reference);
+        if (isAnyChosen(Case.IDLE)) {
+            Usage all = measureUsage("idle: " + serverName, processes).minusBaseline(empty);
+            printIdle(all.scaledBy(1.0 / keyspaceCount / MEMBERS), reference);
         }
-        if (hasAny(Case.LOAD)) {
-            printLoad(underLoad(server, own, cluster.endpoints()), reference);
+        if (isAnyChosen(Case.LOAD)) {
+            printLoad(measureUnderLoad(serverName, processes, cluster.endpoints()), reference);
         }
-        if (hasAny(Case.CONNECTIONS)) {
-            measureConnections(own, cluster);
+        if (isAnyChosen(Case.CONNECTIONS)) {
+            measureConnections(processes, cluster);
         }
-        if (hasAny(Case.NEIGHBOUR)) {
-            var _ = growTo(cluster, keyspaces + 1);
-            fill(List.of(cluster.endpoint(keyspaces)));
-            try (Neighbours neighbours = new Neighbours(cluster, neighbourPhase, this::progress)) {
+        if (isAnyChosen(Case.NEIGHBOUR)) {
+            var _ = growTo(cluster, keyspaceCount + 1);
+            fill(List.of(cluster.endpoint(keyspaceCount)));
+            try (Neighbours neighbours =
+                    new Neighbours(cluster, neighbourPhaseTime, this::progress)) {
                 print(neighbours.measure().text());
             }
             // The later cases must not depend on how much the floods have written.
@@ -253,21 +272,26 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
     }
 
-    private void measureConnections(List<PeerCluster> own, SharedCluster cluster)
+    private void measureConnections(List<PeerCluster> processes, SharedCluster cluster)
             throws IOException, InterruptedException {
         progress("connections");
-        double before = own.getFirst().anonymousBytes();
+        double before = processes.getFirst().anonymousBytes();
         try (OpenWatches watches = new OpenWatches()) {
-            int served = watches.servedStores(cluster.endpointsAt(/* member= */ 0), connections);
-            double bytes = (own.getFirst().anonymousBytes() - before) / connections / keyspaces;
+            int served =
+                    watches.openAndCountServedStores(
+                            cluster.endpointsAt(/* member= */ 0), connectionsPerKeyspace);
+            double bytes =
+                    (processes.getFirst().anonymousBytes() - before)
+                            / connectionsPerKeyspace
+                            / keyspaceCount;
             String title =
                     "%s keyspaces with %s connections each to one member"
-                            .formatted(keyspaces, connections);
+                            .formatted(keyspaceCount, connectionsPerKeyspace);
             print(
-                    new Report(title, server, /* reference= */ "")
+                    new KeyspacesReport(title, serverName, /* reference= */ "")
                             .atMost(
                                     "keyspaces that are not fully served",
-                                    keyspaces - served,
+                                    keyspaceCount - served,
                                     /* limit= */ 0)
                             .figure("memory per connection, KB", bytes / 1000)
                             .text());
@@ -278,17 +302,32 @@ public final class KeyspacesCommand extends PeerMeasurement {
      * Prints the usage of one idle keyspace on one member, beside that of one member of a separate
      * cluster.
      */
-    private void printIdle(Usage own, Reference reference) {
-        Usage other = reference.idle().times(1.0 / MEMBERS);
+    private void printIdle(Usage shared, Reference reference) {
+        Usage separate = reference.idle().scaledBy(1.0 / MEMBERS);
         print(
-                new Report(
-                                "one of " + keyspaces + " idle keyspaces, per member",
-                                server,
+                new KeyspacesReport(
+                                "one of " + keyspaceCount + " idle keyspaces, per member",
+                                serverName,
                                 reference.name())
-                        .atMost("memory, MB", own.memory(), other.memory(), /* limit= */ 2)
-                        .figure("  anonymous, MB", own.anonymous(), other.anonymous())
-                        .atMost("disk, MB", own.disk(), other.disk(), /* limit= */ 8)
-                        .ratioAtMost("CPU, ms per second", own.cpu(), other.cpu(), /* limit= */ 0.1)
+                        .atMost(
+                                "memory, MB",
+                                shared.residentMegabytes(),
+                                separate.residentMegabytes(),
+                                /* limit= */ 2)
+                        .figure(
+                                "  anonymous, MB",
+                                shared.anonymousMegabytes(),
+                                separate.anonymousMegabytes())
+                        .atMost(
+                                "disk, MB",
+                                shared.diskMegabytes(),
+                                separate.diskMegabytes(),
+                                /* limit= */ 8)
+                        .ratioAtMost(
+                                "CPU, ms per second",
+                                shared.cpuMillisPerSecond(),
+                                separate.cpuMillisPerSecond(),
+                                /* limit= */ 0.1)
                         .text());
     }
 
@@ -296,43 +335,54 @@ public final class KeyspacesCommand extends PeerMeasurement {
      * Prints the usage of the whole shared cluster, beside that of one separate cluster for each
      * keyspace.
      */
-    private void printLoad(Usage own, Reference reference) {
-        Usage other = reference.loaded().times(keyspaces);
+    private void printLoad(Usage shared, Reference reference) {
+        Usage separate = reference.loaded().scaledBy(keyspaceCount);
         String title =
                 "%s keyspaces with %s keys of 1 KB and %s updates a second each, all members%s"
                         .formatted(
-                                keyspaces,
-                                data.keySpace(),
+                                keyspaceCount,
+                                data.keyCount(),
                                 UPDATES_PER_SECOND,
                                 reference.name().isEmpty()
                                         ? ""
                                         : "; scaled from "
-                                                + clusters
+                                                + referenceClusterCount
                                                 + " clusters of "
                                                 + reference.name());
         print(
-                new Report(title, server, reference.name())
-                        .ratioAtMost("memory, MB", own.memory(), other.memory(), /* limit= */ 0.2)
-                        .figure("  anonymous, MB", own.anonymous(), other.anonymous())
-                        .figure("disk, MB", own.disk(), other.disk())
-                        .ratioAtMost("CPU, ms per second", own.cpu(), other.cpu(), /* limit= */ 0.4)
+                new KeyspacesReport(title, serverName, reference.name())
+                        .ratioAtMost(
+                                "memory, MB",
+                                shared.residentMegabytes(),
+                                separate.residentMegabytes(),
+                                /* limit= */ 0.2)
+                        .figure(
+                                "  anonymous, MB",
+                                shared.anonymousMegabytes(),
+                                separate.anonymousMegabytes())
+                        .figure("disk, MB", shared.diskMegabytes(), separate.diskMegabytes())
+                        .ratioAtMost(
+                                "CPU, ms per second",
+                                shared.cpuMillisPerSecond(),
+                                separate.cpuMillisPerSecond(),
+                                /* limit= */ 0.4)
                         .text());
     }
 
     private void measureRecovery(SharedCluster cluster) throws IOException, InterruptedException {
-        String size = cluster.size() + " keyspaces";
-        if (hasAny(Case.KILL)) {
+        String sizeText = cluster.keyspaceCount() + " keyspaces";
+        if (isAnyChosen(Case.KILL)) {
             try (FirstWrites writes = new FirstWrites()) {
-                print(measureKills(cluster, writes, size).text());
+                print(measureKills(cluster, writes, sizeText).text());
             }
         }
-        if (hasAny(Case.WAITING)) {
+        if (isAnyChosen(Case.WAITING)) {
             progress("waiting");
             double slowest = cluster.restartForFewClients().toNanos() / NANOS_PER_SECOND;
             print(
-                    new Report(
-                                    "restart with " + size + " and few clients",
-                                    server,
+                    new KeyspacesReport(
+                                    "restart with " + sizeText + " and few clients",
+                                    serverName,
                                     /* reference= */ "")
                             .atMost(
                                     "from their member's readiness to a put, s",
@@ -340,27 +390,28 @@ public final class KeyspacesCommand extends PeerMeasurement {
                                     /* limit= */ 3)
                             .text());
         }
-        if (hasAny(Case.RESTART)) {
+        if (isAnyChosen(Case.RESTART)) {
             progress("restart");
             Latencies times = cluster.restart();
             print(
-                    new Report("restart with " + size, server, /* reference= */ "")
+                    new KeyspacesReport("restart with " + sizeText, serverName, /* reference= */ "")
                             .figure(
                                     "until the first accepts writes, s",
                                     times.fastestNanos() / NANOS_PER_SECOND)
-                            .figure("until half accept writes, s", seconds(times, 50))
+                            .figure("until half accept writes, s", secondsAtPercentile(times, 50))
                             .atMost(
                                     "until all accept writes, s",
-                                    seconds(times, 100),
+                                    secondsAtPercentile(times, 100),
                                     /* limit= */ 20)
                             .text());
         }
     }
 
-    private Report measureKills(SharedCluster cluster, FirstWrites writes, String size)
+    private KeyspacesReport measureKills(SharedCluster cluster, FirstWrites writes, String sizeText)
             throws IOException, InterruptedException {
-        Report report =
-                new Report("kill -9 until all accept writes, s", server, /* reference= */ "");
+        KeyspacesReport report =
+                new KeyspacesReport(
+                        "kill -9 until all accept writes, s", serverName, /* reference= */ "");
         List<Latencies> all = new ArrayList<>();
         while (all.size() < kills) {
             progress("kill " + (all.size() + 1) + " of " + kills);
@@ -370,18 +421,20 @@ public final class KeyspacesCommand extends PeerMeasurement {
                     String.format(
                             Locale.ROOT,
                             "all accept writes after %.1f s",
-                            seconds(failover.times(), 100)));
+                            secondsAtPercentile(failover.times(), 100)));
             report.figure(
-                    "a member that leads " + failover.leaderships() + " of " + size,
-                    seconds(failover.times(), 100));
+                    "a member that leads " + failover.leaderships() + " of " + sizeText,
+                    secondsAtPercentile(failover.times(), 100));
         }
         return report.atMost(
-                "median", Spread.of(all, times -> seconds(times, 100)).median(), /* limit= */ 2);
+                "median",
+                Spread.of(all, times -> secondsAtPercentile(times, 100)).median(),
+                /* limit= */ 2);
     }
 
     /** Returns a percentile of the times in seconds. The percentile 100 is the maximum. */
-    private static double seconds(Latencies times, double percent) {
-        return times.millisAt(percent) / 1000;
+    private static double secondsAtPercentile(Latencies times, double percent) {
+        return times.percentileMillis(percent) / 1000;
     }
 
     /**
@@ -392,20 +445,21 @@ public final class KeyspacesCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         Latencies times = new Latencies();
         try (FirstWrites writes = new FirstWrites();
-                WorkProgress count = begin("creating keyspaces, up to " + size)) {
-            while (cluster.size() < size) {
+                WorkProgress progressBar = startProgressBar("creating keyspaces, up to " + size)) {
+            while (cluster.keyspaceCount() < size) {
                 times.add(cluster.create(writes));
-                count.update(cluster.size(), size);
+                progressBar.update(cluster.keyspaceCount(), size);
             }
         }
         return times;
     }
 
     private void fill(List<String> endpoints) throws IOException, InterruptedException {
-        try (WorkProgress count = begin("filling " + endpoints.size() + " of the stores")) {
+        try (WorkProgress progressBar =
+                startProgressBar("filling " + endpoints.size() + " of the stores")) {
             for (int i = 0; i < endpoints.size(); i++) {
                 ClosedLoop.fill(endpoints.get(i), /* connections= */ 1, data);
-                count.update(i + 1L, endpoints.size());
+                progressBar.update(i + 1L, endpoints.size());
             }
         }
     }
@@ -414,18 +468,18 @@ public final class KeyspacesCommand extends PeerMeasurement {
      * Says which work begins, and returns a progress bar for it. The bar appears only on a
      * terminal.
      */
-    private WorkProgress begin(String work) {
+    private WorkProgress startProgressBar(String work) {
         progress(work);
-        return WorkProgress.counting(console, /* title= */ "");
+        return WorkProgress.ofItems(console, /* title= */ "");
     }
 
-    private Usage underLoad(String name, List<PeerCluster> all, List<String> endpoints)
+    private Usage measureUnderLoad(String name, List<PeerCluster> all, List<String> endpoints)
             throws IOException, InterruptedException {
         fill(endpoints);
         int perSecond = UPDATES_PER_SECOND * endpoints.size();
         try (PacedPuts updates = new PacedPuts(endpoints, perSecond, data::put)) {
-            Usage usage = usage("load: " + name, all);
-            Latencies done = updates.nextPhase();
+            Usage usage = measureUsage("load: " + name, all);
+            Latencies done = updates.finishPhase();
             if (done.failures() > 0) {
                 throw new IOException(
                         done.failures() + " updates of " + name + " failed: " + done.firstError());
@@ -434,10 +488,10 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
     }
 
-    private Usage usage(String what, List<PeerCluster> all)
+    private Usage measureUsage(String what, List<PeerCluster> all)
             throws IOException, InterruptedException {
-        progress(what + ", " + settling.plus(window).toSeconds() + " s");
-        runFor(settling);
-        return Usage.of(all, window);
+        progress(what + ", " + settleTime.plus(measureTime).toSeconds() + " s");
+        sleep(settleTime);
+        return Usage.measure(all, measureTime);
     }
 }

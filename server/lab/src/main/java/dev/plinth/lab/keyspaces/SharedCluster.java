@@ -22,30 +22,37 @@ import java.util.stream.IntStream;
  * each has a port of its own.
  */
 final class SharedCluster implements AutoCloseable {
-    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-    /** Longer than a keyspace needs to store its last put and to become quiescent. */
+    /**
+     * Longer than a keyspace needs to store its last put and to stop its raft heartbeats (to become
+     * quiescent).
+     */
     private static final Duration QUIESCENCE_TIME = Duration.ofSeconds(6);
 
     /**
-     * The longest wait for the leaders to spread. A member that has restarted gets its share of
-     * them after half a minute.
+     * The longest wait until all members lead about equally many keyspaces. A member that has
+     * restarted gets its share after half a minute.
      */
-    private static final Duration SPREADING_LIMIT = Duration.ofSeconds(90);
+    private static final Duration LEADER_BALANCE_TIMEOUT = Duration.ofSeconds(90);
 
     /**
-     * A member may lead this many keyspaces beyond its share. Such a surplus moves to the others
-     * within {@link #QUIESCENCE_TIME}, if it moves at all.
+     * The leaders count as balanced if no member leads more than this many keyspaces beyond its
+     * share. If the cluster moves such a small surplus at all, it does so within {@link
+     * #QUIESCENCE_TIME}.
      */
     private static final int SURPLUS_LEADERS_MAX = 32;
 
-    private static final Duration POLL = Duration.ofSeconds(2);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
 
-    private static final int WAITING_CLIENTS = 4;
+    private static final int FEW_CLIENTS = 4;
 
     private final PeerCluster cluster;
     private final List<PeerProcess> members;
-    private final List<Operator> operators;
+
+    /** A connection to each member, for the calls that manage keyspaces. */
+    private final List<KeyspaceAdminClient> operators;
+
     private final List<FreePorts> ports = new ArrayList<>();
 
     /**
@@ -63,11 +70,12 @@ final class SharedCluster implements AutoCloseable {
     SharedCluster(PeerCluster cluster) throws IOException {
         this.cluster = cluster;
         this.members = cluster.members();
-        this.operators = members.stream().map(member -> new Operator(member.endpoint())).toList();
+        this.operators =
+                members.stream().map(member -> new KeyspaceAdminClient(member.endpoint())).toList();
         try {
             // Open the connections now, so that the time of a creation does not include that.
-            for (Operator operator : operators) {
-                var _ = operator.leaderships();
+            for (KeyspaceAdminClient operator : operators) {
+                var _ = operator.leadershipCount();
             }
         } catch (IOException e) {
             close();
@@ -75,7 +83,7 @@ final class SharedCluster implements AutoCloseable {
         }
     }
 
-    int size() {
+    int keyspaceCount() {
         return ports.size();
     }
 
@@ -84,7 +92,7 @@ final class SharedCluster implements AutoCloseable {
     }
 
     /** The connection to the member that creates this keyspace. The members take turns. */
-    Operator operator(int keyspace) {
+    KeyspaceAdminClient operator(int keyspace) {
         return operators.get(keyspace % operators.size());
     }
 
@@ -101,26 +109,29 @@ final class SharedCluster implements AutoCloseable {
     }
 
     List<String> endpoints() {
-        return IntStream.range(0, size()).mapToObj(this::endpoint).toList();
+        return IntStream.range(0, keyspaceCount()).mapToObj(this::endpoint).toList();
     }
 
     /** The ports of all keyspaces on one member. */
     List<String> endpointsAt(int member) {
-        return IntStream.range(0, size()).mapToObj(each -> endpoint(each, member)).toList();
+        return IntStream.range(0, keyspaceCount())
+                .mapToObj(each -> endpoint(each, member))
+                .toList();
     }
 
     /** Creates a keyspace. Returns the time until another member has acknowledged a put in it. */
     Latencies create(FirstWrites writes) throws IOException, InterruptedException {
-        int keyspace = size();
+        int keyspace = keyspaceCount();
         ports.add(FreePorts.reserve(1));
         long begin = System.nanoTime();
         operator(keyspace).create(name(keyspace), ports.getLast().get(0));
-        return writes.await(List.of(endpoint(keyspace, /* member= */ keyspace + 1)), begin, LIMIT);
+        return writes.putAndAwaitAll(
+                List.of(endpoint(keyspace, /* member= */ keyspace + 1)), begin, TIMEOUT);
     }
 
     /** Deletes the newest keyspace. */
     void deleteLast() throws IOException {
-        operator(size() - 1).delete(name(size() - 1));
+        operator(keyspaceCount() - 1).delete(name(keyspaceCount() - 1));
         ports.removeLast().close();
     }
 
@@ -135,22 +146,24 @@ final class SharedCluster implements AutoCloseable {
             for (PeerProcess member : members) {
                 member.startAgain();
             }
-            return writes.await(endpoints(), begin, LIMIT);
+            return writes.putAndAwaitAll(endpoints(), begin, TIMEOUT);
         }
     }
 
     /**
-     * Restarts all members, with clients for only a few keyspaces, all at one member. Returns the
-     * time from when that member is ready until each of these keyspaces has acknowledged a put;
-     * zero if all did so before the member was ready.
+     * Restarts all members. Only a few keyspaces have a client, and all clients connect to the same
+     * member. Returns the time from that member's readiness until the last of these keyspaces has
+     * acknowledged a put; zero if all did so before the member was ready.
      */
     Duration restartForFewClients() throws IOException, InterruptedException {
-        // The numbers of these keyspaces are far apart, so some of them come late in any order in
-        // which the members may start the keyspaces.
-        List<String> few =
-                IntStream.rangeClosed(1, WAITING_CLIENTS)
+        // Pick keyspaces whose numbers are far apart. Then some of them start late, whichever order
+        // the members use.
+        List<String> clientEndpoints =
+                IntStream.rangeClosed(1, FEW_CLIENTS)
                         .mapToObj(client ->
-                                endpoint(client * (size() - 1) / WAITING_CLIENTS, /* member= */ 0))
+                                endpoint(
+                                        client * (keyspaceCount() - 1) / FEW_CLIENTS,
+                                        /* member= */ 0))
                         .distinct()
                         .toList();
         cluster.stop();
@@ -159,7 +172,8 @@ final class SharedCluster implements AutoCloseable {
                 member.startAgain();
             }
             long begin = System.nanoTime();
-            FutureTask<Latencies> puts = new FutureTask<>(() -> writes.await(few, begin, LIMIT));
+            FutureTask<Latencies> puts =
+                    new FutureTask<>(() -> writes.putAndAwaitAll(clientEndpoints, begin, TIMEOUT));
             Thread.startVirtualThread(puts);
             try {
                 PeerProcess.awaitReady(members.subList(0, 1));
@@ -175,17 +189,17 @@ final class SharedCluster implements AutoCloseable {
 
     /**
      * Starts the members that are down, and waits until every member serves every keyspace. After a
-     * restart, a member may still be opening keyspaces that serve without it.
+     * restart, a member may still be opening keyspaces that the other members serve already.
      */
     private void awaitAllReplicas(FirstWrites writes) throws IOException, InterruptedException {
         for (PeerProcess member : members) {
-            if (!member.runs()) {
+            if (!member.isRunning()) {
                 member.startAgain();
             }
         }
         PeerProcess.awaitReady(members);
         for (int member = 0; member < members.size(); member++) {
-            writes.connect(endpointsAt(member), LIMIT);
+            writes.connect(endpointsAt(member), TIMEOUT);
         }
     }
 
@@ -195,19 +209,20 @@ final class SharedCluster implements AutoCloseable {
      * the previous kill.
      */
     private List<Long> settledLeaderships() throws IOException, InterruptedException {
-        long end = System.nanoTime() + SPREADING_LIMIT.toNanos();
-        while (Collections.max(leaderships()) > size() / members.size() + SURPLUS_LEADERS_MAX
-                && end - System.nanoTime() > 0) {
-            PeerMeasurement.runFor(POLL);
+        long deadlineNanos = System.nanoTime() + LEADER_BALANCE_TIMEOUT.toNanos();
+        while (Collections.max(leaderships())
+                        > keyspaceCount() / members.size() + SURPLUS_LEADERS_MAX
+                && deadlineNanos - System.nanoTime() > 0) {
+            PeerMeasurement.sleep(POLL_INTERVAL);
         }
-        PeerMeasurement.runFor(QUIESCENCE_TIME);
+        PeerMeasurement.sleep(QUIESCENCE_TIME);
         return leaderships();
     }
 
     private List<Long> leaderships() throws IOException {
         List<Long> leaderships = new ArrayList<>();
-        for (Operator operator : operators) {
-            leaderships.add(operator.leaderships());
+        for (KeyspaceAdminClient operator : operators) {
+            leaderships.add(operator.leadershipCount());
         }
         return leaderships;
     }
@@ -224,19 +239,19 @@ final class SharedCluster implements AutoCloseable {
         long most = Collections.max(leaderships);
         int victim = leaderships.indexOf(most);
         // Spread the keyspaces' clients over the members other than the victim.
-        List<String> others =
-                IntStream.range(0, size())
+        List<String> survivorEndpoints =
+                IntStream.range(0, keyspaceCount())
                         .mapToObj(each -> endpoint(each, victim + 1 + each % (members.size() - 1)))
                         .toList();
         long begin = System.nanoTime();
         // kill() returns when the process is gone, so no put passes before the signal takes effect.
         members.get(victim).kill();
-        return new Failover(most, writes.await(others, begin, LIMIT));
+        return new Failover(most, writes.putAndAwaitAll(survivorEndpoints, begin, TIMEOUT));
     }
 
     @Override
     public void close() {
-        operators.forEach(Operator::close);
+        operators.forEach(KeyspaceAdminClient::close);
         // An orderly stop of hundreds of keyspaces takes long, and nobody needs their data.
         members.forEach(PeerProcess::kill);
         ports.forEach(FreePorts::close);

@@ -24,30 +24,33 @@ record SnapshotRates(String ctl, int megabytes) {
     private static final int ROUNDS = 2;
 
     /** Fills the main store and the newest keyspace, and times their snapshots. */
-    Report measure(PeerFlags.Running running, SharedCluster cluster)
+    KeyspacesReport measure(PeerFlags.RunningPeers running, SharedCluster cluster)
             throws IOException, InterruptedException {
         Requests data =
                 Requests.of(megabytes * VALUES_PER_MEGABYTE, 1_000_000 / VALUES_PER_MEGABYTE);
-        int keyspace = cluster.size() - 1;
-        String main = running.only().members().getFirst().endpoint();
-        for (String endpoint : List.of(main, cluster.endpoint(keyspace))) {
+        int keyspace = cluster.keyspaceCount() - 1;
+        String mainEndpoint = running.onlyPeer().members().getFirst().endpoint();
+        for (String endpoint : List.of(mainEndpoint, cluster.endpoint(keyspace))) {
             ClosedLoop.fill(endpoint, /* connections= */ 1, data);
         }
         Path file = running.data().resolve("snapshot.db");
         String name = SharedCluster.name(keyspace);
-        double ofMain = 0;
-        double ofKeyspace = 0;
+        double mainRate = 0;
+        double keyspaceRate = 0;
         for (int round = 0; round < ROUNDS; round++) {
-            ofMain = Math.max(ofMain, rate(main, file, "snapshot", "save"));
-            ofKeyspace = Math.max(ofKeyspace, rate(main, file, "keyspace", "snapshot", name));
+            mainRate = Math.max(mainRate, measureRate(mainEndpoint, file, "snapshot", "save"));
+            keyspaceRate =
+                    Math.max(
+                            keyspaceRate,
+                            measureRate(mainEndpoint, file, "keyspace", "snapshot", name));
         }
         String title = "a snapshot of " + megabytes + " MB, with the start of ctl";
-        return new Report(title, "main store", "keyspace")
-                .ratioAtMost("MB/s", ofMain, ofKeyspace, /* limit= */ 2);
+        return new KeyspacesReport(title, "main store", "keyspace")
+                .ratioAtMost("MB/s", mainRate, keyspaceRate, /* limit= */ 2);
     }
 
     /** Saves a snapshot with this command of ctl, and returns the rate in MB/s. */
-    private double rate(String endpoint, Path file, String... command)
+    private double measureRate(String endpoint, Path file, String... command)
             throws IOException, InterruptedException {
         List<String> words = new ArrayList<>(List.of(ctl.strip().split("\\s+")));
         words.add("--endpoints=" + endpoint);

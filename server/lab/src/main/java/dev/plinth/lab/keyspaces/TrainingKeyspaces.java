@@ -10,9 +10,9 @@ import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
 
 /**
- * The part of {@code plinth train} that uses keyspaces. Without it, a member would have to load and
- * verify the classes for keyspaces while an operator waits for the first keyspace, and again at
- * each start.
+ * The part of {@code plinth train} that uses keyspaces, so that their classes get into the JVM's
+ * ahead-of-time cache. Without it, a member would have to load and verify these classes while an
+ * operator waits for the first keyspace, and again at each start.
  */
 public final class TrainingKeyspaces {
     private static final String NAME = "training";
@@ -29,7 +29,7 @@ public final class TrainingKeyspaces {
     public static void run(String endpoint, String[] tlsEndpoints, TlsConfig tls)
             throws IOException {
         try (FreePorts port = FreePorts.reserve(1);
-                Operator operator = new Operator(endpoint)) {
+                KeyspaceAdminClient operator = new KeyspaceAdminClient(endpoint)) {
             operator.create(NAME, port.get(0));
             for (String member : tlsEndpoints) {
                 String host = member.substring(0, member.lastIndexOf(':'));
@@ -40,12 +40,12 @@ public final class TrainingKeyspaces {
                 }
             }
             // The result does not matter: this trains the code for reports.
-            var _ = operator.leaderships();
+            var _ = operator.leadershipCount();
             restore(operator);
         }
     }
 
-    private static void restore(Operator operator) throws IOException {
+    private static void restore(KeyspaceAdminClient operator) throws IOException {
         try {
             operator.restore(NAME, operator.save(NAME));
         } catch (IOException e) {

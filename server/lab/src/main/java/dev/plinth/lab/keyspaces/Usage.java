@@ -12,23 +12,28 @@ import java.util.List;
  * The memory, disk space and CPU time that some members use, for {@code bench keyspaces}. A
  * megabyte is 10^6 bytes.
  *
- * @param memory resident megabytes with mapped files; a page that processes share counts once
- * @param anonymous resident megabytes without mapped files
- * @param disk megabytes in the data directories
- * @param cpu milliseconds of CPU time per second
+ * @param residentMegabytes resident megabytes with mapped files; a page that processes share counts
+ *     once
+ * @param anonymousMegabytes resident megabytes without mapped files
+ * @param diskMegabytes megabytes in the data directories
+ * @param cpuMillisPerSecond milliseconds of CPU time per second
  */
-record Usage(double memory, double anonymous, double disk, double cpu) {
+record Usage(
+        double residentMegabytes,
+        double anonymousMegabytes,
+        double diskMegabytes,
+        double cpuMillisPerSecond) {
     private static final double MEGA = 1e6;
 
     /**
      * Waits for some time, and returns the sum of all members: their CPU time during the wait, and
      * their memory and disk space at its end.
      */
-    static Usage of(List<PeerCluster> clusters, Duration time)
+    static Usage measure(List<PeerCluster> clusters, Duration time)
             throws IOException, InterruptedException {
         double cpuBefore = cpuSeconds(clusters);
         long begin = System.nanoTime();
-        PeerMeasurement.runFor(time);
+        PeerMeasurement.sleep(time);
         double cpuNanos = (cpuSeconds(clusters) - cpuBefore) * 1e9;
         double cpu = 1000 * cpuNanos / (System.nanoTime() - begin);
         double memory = 0;
@@ -68,8 +73,12 @@ record Usage(double memory, double anonymous, double disk, double cpu) {
         return sum;
     }
 
-    Usage times(double factor) {
-        return new Usage(memory * factor, anonymous * factor, disk * factor, cpu * factor);
+    Usage scaledBy(double factor) {
+        return new Usage(
+                residentMegabytes * factor,
+                anonymousMegabytes * factor,
+                diskMegabytes * factor,
+                cpuMillisPerSecond * factor);
     }
 
     /**
@@ -77,8 +86,11 @@ record Usage(double memory, double anonymous, double disk, double cpu) {
      * subtract the CPU time, because the empty cluster had just started and so used more than
      * usual.
      */
-    Usage above(Usage empty) {
+    Usage minusBaseline(Usage empty) {
         return new Usage(
-                memory - empty.memory, anonymous - empty.anonymous, disk - empty.disk, cpu);
+                residentMegabytes - empty.residentMegabytes,
+                anonymousMegabytes - empty.anonymousMegabytes,
+                diskMegabytes - empty.diskMegabytes,
+                cpuMillisPerSecond);
     }
 }

@@ -49,8 +49,8 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterLoad implements AutoCloseable {
     private static final int API_SERVERS = 3;
     private static final int PODS_PER_NODE = 10;
-    private static final int NODES_PER_CHANGE = 50;
-    private static final int LEASE_SECONDS = 10;
+    private static final int NODES_PER_POD_REPLACEMENT = 50;
+    private static final int LEASE_RENEWAL_SECONDS = 10;
     private static final int STATUS_SECONDS = 300;
     private static final double LISTS_PER_SECOND = 0.05;
     private static final double KEY_LIST_SECONDS = 60;
@@ -71,18 +71,18 @@ public final class ClusterLoad implements AutoCloseable {
     private static final Bytes NODES = Bytes.of("/registry/minions/");
     private static final Bytes PODS = Bytes.of("/registry/pods/");
     private static final Bytes EVENT_KEYS = Bytes.of("/registry/events/");
-    private static final List<Bytes> KINDS = List.of(LEASES, NODES, PODS, EVENT_KEYS);
+    private static final List<Bytes> RESOURCE_PREFIXES = List.of(LEASES, NODES, PODS, EVENT_KEYS);
 
     private final Clock clock;
     private final int nodes;
 
     /** Random bytes for the values of all objects. */
-    private final byte[] filling = new byte[NODE_BYTES];
+    private final byte[] padding = new byte[NODE_BYTES];
 
     private final List<ApiServer> servers = new ArrayList<>();
     private final List<PlinthClient> fullWatchers = new ArrayList<>();
-    private final ExecutorService watchers = Executors.newVirtualThreadPerTaskExecutor();
-    private final AtomicLong nextServer = new AtomicLong();
+    private final ExecutorService watchThreads = Executors.newVirtualThreadPerTaskExecutor();
+    private final AtomicLong serverCounter = new AtomicLong();
     private final AtomicLong lastPodNumber = new AtomicLong();
 
     /**
@@ -94,24 +94,27 @@ public final class ClusterLoad implements AutoCloseable {
     private final AtomicLongArray statusRevisions;
 
     /**
-     * The number of the pod in each <em>place</em>, which is an index of this array; 0 before the
-     * place is filled. The number of places is fixed: when a pod is replaced, the new one gets its
-     * place.
+     * The cluster has a fixed number of <em>slots</em> for pods, and a new pod takes the slot of
+     * the pod that it replaces. This array has the number of the pod in each slot; 0 before the
+     * slot is filled.
      */
-    private final AtomicLongArray pods;
+    private final AtomicLongArray podBySlot;
 
-    /** The last revision of the pod in each place. */
+    /** The last revision of the pod in each slot. */
     private final AtomicLongArray podRevisions;
 
     private volatile RequestTimes times;
 
-    /** Requests at a steady rate. Each has a virtual thread, so they may block. */
-    private record Task(double perSecond, LoadRun.OpenCall call) {}
+    /**
+     * One kind of request, which starts at a steady rate. The call gets the request's number and
+     * its planned start time. It runs in a virtual thread, so it may block.
+     */
+    private record Task(double perSecond, LoadRun.OpenLoopCall call) {}
 
     private record ApiServer(
             PlinthClient client,
             ObjectStorage storage,
-            EventLeases events,
+            EventLeases eventLeases,
             HistoryCompactor compactor) {}
 
     /**
@@ -131,9 +134,9 @@ public final class ClusterLoad implements AutoCloseable {
         this.times = new RequestTimes(clock);
         this.leaseRevisions = new AtomicLongArray(nodes);
         this.statusRevisions = new AtomicLongArray(nodes);
-        this.pods = new AtomicLongArray(nodes * PODS_PER_NODE);
+        this.podBySlot = new AtomicLongArray(nodes * PODS_PER_NODE);
         this.podRevisions = new AtomicLongArray(nodes * PODS_PER_NODE);
-        random.nextBytes(filling);
+        random.nextBytes(padding);
         Stream.generate(connect).limit(fullWatchers).forEach(this.fullWatchers::add);
         for (int i = 0; i < API_SERVERS; i++) {
             PlinthClient client = connect.get();
@@ -150,18 +153,18 @@ public final class ClusterLoad implements AutoCloseable {
     }
 
     /** Returns the API servers in turn. */
-    private ApiServer next() {
-        return servers.get((int) (nextServer.getAndIncrement() % API_SERVERS));
+    private ApiServer nextApiServer() {
+        return servers.get((int) (serverCounter.getAndIncrement() % API_SERVERS));
     }
 
     /**
      * Makes the value of an object. It begins with the current time, from which watchers compute
      * the delay of its event.
      */
-    private Bytes object(int bytes) {
+    private Bytes newValue(int bytes) {
         ByteBuffer object = ByteBuffer.wrap(new byte[bytes]);
         object.putLong(clock.monotonicNanos());
-        object.put(filling, 0, bytes - Long.BYTES);
+        object.put(padding, 0, bytes - Long.BYTES);
         return Bytes.copyOf(object.array());
     }
 
@@ -169,7 +172,7 @@ public final class ClusterLoad implements AutoCloseable {
         return "namespace-" + pod % 100 + "/pod-" + pod;
     }
 
-    private static Bytes pod(long number) {
+    private static Bytes podKey(long number) {
         return PODS.concat(nameOf(number));
     }
 
@@ -181,14 +184,14 @@ public final class ClusterLoad implements AutoCloseable {
     public void fill() throws InterruptedException {
         AtomicReference<@Nullable EtcdException> failure = new AtomicReference<>();
         LoadRun.BlockingCall loader =
-                (_, place) -> {
+                (_, slot) -> {
                     try {
-                        fillPatiently((int) place);
+                        fillSlotWithRetries((int) slot);
                     } catch (EtcdException e) {
                         failure.compareAndSet(null, e);
                     }
                 };
-        new LoadRun(clock, LoadPace.UNLIMITED, LOADERS, pods.length())
+        new LoadRun(clock, LoadPace.UNLIMITED, LOADERS, podBySlot.length())
                 .startBlocking(loader)
                 .await();
         EtcdException first = failure.get();
@@ -196,61 +199,58 @@ public final class ClusterLoad implements AutoCloseable {
             throw first;
         }
         for (ApiServer server : servers) {
-            for (Bytes kind : KINDS) {
-                watchers.execute(() -> follow(server.storage(), kind));
+            for (Bytes prefix : RESOURCE_PREFIXES) {
+                watchThreads.execute(() -> watchUntilClosed(server.storage(), prefix));
             }
         }
         for (PlinthClient client : fullWatchers) {
-            watchers.execute(() -> follow(new ObjectStorage(client), EVERYTHING));
+            watchThreads.execute(() -> watchUntilClosed(new ObjectStorage(client), EVERYTHING));
         }
     }
 
-    /**
-     * Fills a place, with several attempts, because a server that has just started may take too
-     * long for the first requests.
-     */
-    private void fillPatiently(int place) {
+    /** Retries, because a server that has just started may take too long for the first requests. */
+    private void fillSlotWithRetries(int slot) {
         for (int attempt = 1; attempt < FILL_ATTEMPTS; attempt++) {
             try {
-                fill(place);
+                fillSlot(slot);
                 return;
             } catch (EtcdException.OutcomeUnknown | EtcdException.Unavailable _) {
-                // What was created is found by the next attempt.
+                // Retrying is safe: create() accepts an object that exists already.
             }
         }
-        fill(place);
+        fillSlot(slot);
     }
 
     /**
-     * Creates the pod of a place. If a node has the same number as the place, also creates that
-     * node and its lease.
+     * Creates the pod of a slot. If a node has the same number as the slot, also creates that node
+     * and its lease.
      */
-    private void fill(int place) {
-        ObjectStorage storage = next().storage();
-        if (place < nodes) {
-            leaseRevisions.set(place, create(storage, LEASES.concat("node-" + place), LEASE_BYTES));
-            statusRevisions.set(place, create(storage, NODES.concat("node-" + place), NODE_BYTES));
+    private void fillSlot(int slot) {
+        ObjectStorage storage = nextApiServer().storage();
+        if (slot < nodes) {
+            leaseRevisions.set(slot, create(storage, LEASES.concat("node-" + slot), LEASE_BYTES));
+            statusRevisions.set(slot, create(storage, NODES.concat("node-" + slot), NODE_BYTES));
         }
-        if (pods.get(place) == 0) {
-            pods.set(place, lastPodNumber.incrementAndGet());
+        if (podBySlot.get(slot) == 0) {
+            podBySlot.set(slot, lastPodNumber.incrementAndGet());
         }
-        podRevisions.set(place, create(storage, pod(pods.get(place)), POD_BYTES));
+        podRevisions.set(slot, create(storage, podKey(podBySlot.get(slot)), POD_BYTES));
     }
 
     /** Creates an object unless it exists already, and returns its revision. */
     private long create(ObjectStorage storage, Bytes key, int bytes) {
-        ObjectStorage.Outcome outcome = storage.create(key, object(bytes), NO_LEASE);
-        return outcome.found().map(KeyValue::modRevision).orElse(outcome.revision());
+        ObjectStorage.Outcome outcome = storage.create(key, newValue(bytes), NO_LEASE);
+        return outcome.current().map(KeyValue::modRevision).orElse(outcome.revision());
     }
 
     /**
      * Watches all changes from now on. If the watch fails, a new one starts at the revision that is
      * current then.
      */
-    private void follow(ObjectStorage storage, Bytes kind) {
+    private void watchUntilClosed(ObjectStorage storage, Bytes prefix) {
         while (true) {
             try (WatchCursor watch =
-                    storage.watch(kind, storage.list(kind, /* limit= */ 1).revision())) {
+                    storage.watch(prefix, storage.list(prefix, /* limit= */ 1).revision())) {
                 while (true) {
                     if (watch.next() instanceof WatchSignal.Batch batch) {
                         recordDelays(batch.items());
@@ -259,70 +259,76 @@ public final class ClusterLoad implements AutoCloseable {
             } catch (EtcdException.Cancelled _) {
                 return;
             } catch (EtcdException _) {
-                times.fail();
+                times.countFailure();
             }
         }
     }
 
     /**
-     * Records how long each put took to reach this watcher, by the time at the start of its value.
+     * Records how long each put took to reach this watcher. Each value begins with the time of its
+     * put.
      */
     private void recordDelays(List<WatchItem> changes) {
         long now = clock.monotonicNanos();
         for (WatchItem change : changes) {
             if (change instanceof WatchItem.Put put) {
-                times.note(Kind.EVENT, put.now().value().asByteBuffer().getLong(), now);
+                times.record(Kind.EVENT, put.now().value().asByteBuffer().getLong(), now);
             }
         }
     }
 
-    /** Starts requests for some seconds; returns when all of them have ended. */
+    /** Generates the load for {@code seconds}, and returns when all requests have ended. */
     public RequestTimes run(int seconds) throws InterruptedException {
         RequestTimes measured = new RequestTimes(clock);
         times = measured;
         long end = clock.monotonicNanos() + TimeUnit.SECONDS.toNanos(seconds);
-        double podsPerSecond = (double) nodes / NODES_PER_CHANGE;
+        double podsPerSecond = (double) nodes / NODES_PER_POD_REPLACEMENT;
         List<Task> tasks =
                 List.of(
                         new Task(
-                                (double) nodes / LEASE_SECONDS,
-                                (n, due) ->
+                                (double) nodes / LEASE_RENEWAL_SECONDS,
+                                (requestNumber, due) ->
                                         updateNode(
                                                 Kind.NODE_LEASE,
                                                 due,
                                                 LEASES,
                                                 leaseRevisions,
-                                                n,
+                                                requestNumber,
                                                 LEASE_BYTES)),
                         new Task(
                                 (double) nodes / STATUS_SECONDS,
-                                (n, due) ->
+                                (requestNumber, due) ->
                                         updateNode(
                                                 Kind.NODE_STATUS,
                                                 due,
                                                 NODES,
                                                 statusRevisions,
-                                                n,
+                                                requestNumber,
                                                 NODE_BYTES)),
                         new Task(
                                 podsPerSecond,
-                                (n, due) -> replacePod(due, (int) (n % pods.length()))),
+                                (n, due) -> replacePod(due, (int) (n % podBySlot.length()))),
                         new Task(
                                 podsPerSecond,
                                 (_, due) ->
-                                        times.time(
+                                        times.runAndRecord(
                                                 Kind.REVISION,
                                                 due,
-                                                () -> next().storage().list(PODS, /* limit= */ 1))),
-                        new Task(LISTS_PER_SECOND, (_, due) -> listAll(due)),
-                        new Task(API_SERVERS * KINDS.size() / KEY_LIST_SECONDS, this::listKeys));
+                                                () ->
+                                                        nextApiServer()
+                                                                .storage()
+                                                                .list(PODS, /* limit= */ 1))),
+                        new Task(LISTS_PER_SECOND, (_, due) -> listAllPods(due)),
+                        new Task(
+                                API_SERVERS * RESOURCE_PREFIXES.size() / KEY_LIST_SECONDS,
+                                this::listKeys));
         try (ExecutorService work = Executors.newVirtualThreadPerTaskExecutor();
                 ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor()) {
             List<LoadRun> runs = new ArrayList<>();
             for (Task task : tasks) {
                 long total = (long) Math.ceil(task.perSecond() * seconds);
                 runs.add(
-                        LoadRun.open(
+                        LoadRun.startOpenLoop(
                                 clock,
                                 timer,
                                 task.perSecond(),
@@ -339,13 +345,18 @@ public final class ClusterLoad implements AutoCloseable {
 
     /** Updates the lease or the status of the next node, as its kubelet would. */
     private void updateNode(
-            Kind kind, long due, Bytes prefix, AtomicLongArray revisions, long number, int bytes) {
-        int node = (int) (number % nodes);
+            Kind kind,
+            long dueNanos,
+            Bytes prefix,
+            AtomicLongArray revisions,
+            long requestNumber,
+            int bytes) {
+        int node = (int) (requestNumber % nodes);
         Bytes key = prefix.concat("node-" + node);
-        times.time(
+        times.runAndRecord(
                 kind,
-                due,
-                () -> revisions.set(node, update(key, revisions.get(node), object(bytes))));
+                dueNanos,
+                () -> revisions.set(node, update(key, revisions.get(node), newValue(bytes))));
     }
 
     /**
@@ -353,52 +364,56 @@ public final class ClusterLoad implements AutoCloseable {
      * new revision.
      */
     private long update(Bytes key, long modRevision, Bytes value) {
-        ObjectStorage storage = next().storage();
+        ObjectStorage storage = nextApiServer().storage();
         ObjectStorage.Outcome outcome = storage.update(key, modRevision, value);
-        while (!outcome.isDone()) {
-            long found = outcome.found().map(KeyValue::modRevision).orElse(0L);
-            outcome = storage.update(key, found, value);
+        while (!outcome.succeeded()) {
+            long currentRevision = outcome.current().map(KeyValue::modRevision).orElse(0L);
+            outcome = storage.update(key, currentRevision, value);
         }
         return outcome.revision();
     }
 
-    /** Creates a new pod with its events, and deletes the pod that had this place. */
-    private void replacePod(long due, int place) {
-        long oldPod = pods.get(place);
-        long oldRevision = podRevisions.get(place);
+    /** Creates a new pod with its events, and deletes the pod that had this slot. */
+    private void replacePod(long dueNanos, int slot) {
+        long oldPod = podBySlot.get(slot);
+        long oldRevision = podRevisions.get(slot);
         long newPod = lastPodNumber.incrementAndGet();
         AtomicLong revision = new AtomicLong();
-        ApiServer server = next();
+        ApiServer server = nextApiServer();
         boolean isCreated =
-                times.time(
+                times.runAndRecord(
                         Kind.CREATION,
-                        due,
-                        () -> revision.set(create(server.storage(), pod(newPod), POD_BYTES)));
+                        dueNanos,
+                        () -> revision.set(create(server.storage(), podKey(newPod), POD_BYTES)));
         if (!isCreated) {
             return;
         }
         // Three updates: the pod is bound to a node, starts, and becomes ready.
-        podRevisions.set(place, updatePod(newPod, revision.get(), /* count= */ 3));
-        pods.set(place, newPod);
+        podRevisions.set(slot, updatePod(newPod, revision.get(), /* count= */ 3));
+        podBySlot.set(slot, newPod);
         for (int i = 0; i < EVENTS_PER_POD; i++) {
             Bytes event = EVENT_KEYS.concat(nameOf(newPod) + "." + i);
-            times.time(
+            times.runAndRecord(
                     Kind.CREATION,
                     clock.monotonicNanos(),
                     () ->
                             server.storage()
-                                    .create(event, object(EVENT_BYTES), server.events().next()));
+                                    .create(
+                                            event,
+                                            newValue(EVENT_BYTES),
+                                            server.eventLeases().next()));
         }
         // Two updates: the old pod is marked as deleted, and ends.
-        long last = updatePod(oldPod, oldRevision, /* count= */ 2);
-        times.time(Kind.DELETION, clock.monotonicNanos(), () -> delete(pod(oldPod), last));
+        long lastRevision = updatePod(oldPod, oldRevision, /* count= */ 2);
+        times.runAndRecord(
+                Kind.DELETION, clock.monotonicNanos(), () -> delete(podKey(oldPod), lastRevision));
     }
 
     private void delete(Bytes key, long modRevision) {
-        ObjectStorage storage = next().storage();
+        ObjectStorage storage = nextApiServer().storage();
         ObjectStorage.Outcome outcome = storage.delete(key, modRevision);
-        while (!outcome.isDone() && outcome.found().isPresent()) {
-            outcome = storage.delete(key, outcome.found().get().modRevision());
+        while (!outcome.succeeded() && outcome.current().isPresent()) {
+            outcome = storage.delete(key, outcome.current().get().modRevision());
         }
     }
 
@@ -406,19 +421,19 @@ public final class ClusterLoad implements AutoCloseable {
     private long updatePod(long pod, long modRevision, int count) {
         AtomicLong revision = new AtomicLong(modRevision);
         for (int i = 0; i < count; i++) {
-            times.time(
+            times.runAndRecord(
                     Kind.UPDATE,
                     clock.monotonicNanos(),
-                    () -> revision.set(update(pod(pod), revision.get(), object(POD_BYTES))));
+                    () -> revision.set(update(podKey(pod), revision.get(), newValue(POD_BYTES))));
         }
         return revision.get();
     }
 
-    private void listAll(long due) {
-        ApiServer server = next();
-        times.time(
+    private void listAllPods(long dueNanos) {
+        ApiServer server = nextApiServer();
+        times.runAndRecord(
                 Kind.LIST,
-                due,
+                dueNanos,
                 () -> {
                     // The pods are dropped: several lists of all of them would fill the memory.
                     try (Stream<KeyValue> all = server.storage().streamAll(PODS)) {
@@ -427,9 +442,9 @@ public final class ClusterLoad implements AutoCloseable {
                 });
     }
 
-    private void listKeys(long number, long due) {
-        Bytes kind = KINDS.get((int) (number % KINDS.size()));
-        times.time(Kind.KEYS, due, () -> next().storage().keys(kind));
+    private void listKeys(long requestNumber, long dueNanos) {
+        Bytes prefix = RESOURCE_PREFIXES.get((int) (requestNumber % RESOURCE_PREFIXES.size()));
+        times.runAndRecord(Kind.KEYS, dueNanos, () -> nextApiServer().storage().keys(prefix));
     }
 
     /**
@@ -443,8 +458,8 @@ public final class ClusterLoad implements AutoCloseable {
     /** Deletes all objects of the load. */
     public void clear() {
         Kv keys = servers.getFirst().client().kv();
-        for (Bytes kind : KINDS) {
-            keys.delete(Delete.prefix(kind));
+        for (Bytes prefix : RESOURCE_PREFIXES) {
+            keys.delete(Delete.prefix(prefix));
         }
     }
 
@@ -452,6 +467,6 @@ public final class ClusterLoad implements AutoCloseable {
     public void close() {
         servers.forEach(server -> server.client().close());
         fullWatchers.forEach(PlinthClient::close);
-        watchers.close();
+        watchThreads.close();
     }
 }

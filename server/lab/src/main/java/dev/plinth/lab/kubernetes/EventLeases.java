@@ -12,15 +12,15 @@ import java.time.InstantSource;
  */
 public final class EventLeases {
     private static final int OBJECTS_MAX = 1000;
-    private static final Duration SHARED_FOR = Duration.ofMinutes(1);
+    private static final Duration REUSE_TIME_MAX = Duration.ofMinutes(1);
 
     /** A lease is shared for at most its time to live divided by this number. */
-    private static final int SHARED_FOR_PART = 20;
+    private static final int REUSE_TTL_DIVISOR = 20;
 
     private final PlinthClient client;
     private final InstantSource clock;
     private final Duration timeToLive;
-    private final Duration sharedFor;
+    private final Duration reuseTime;
     private long lease;
 
     /**
@@ -36,16 +36,17 @@ public final class EventLeases {
         this.client = client;
         this.clock = clock;
         this.timeToLive = timeToLive;
-        Duration part = timeToLive.dividedBy(SHARED_FOR_PART);
-        this.sharedFor = part.compareTo(SHARED_FOR) < 0 ? part : SHARED_FOR;
+        Duration fractionOfTtl = timeToLive.dividedBy(REUSE_TTL_DIVISOR);
+        this.reuseTime =
+                fractionOfTtl.compareTo(REUSE_TIME_MAX) < 0 ? fractionOfTtl : REUSE_TIME_MAX;
     }
 
     /** Returns the lease for one more object. */
     public synchronized long next() {
         Instant now = clock.instant();
         if (objects == OBJECTS_MAX || now.isAfter(sharedUntil)) {
-            lease = client.leases().grant(timeToLive.plus(sharedFor)).id();
-            sharedUntil = now.plus(sharedFor);
+            lease = client.leases().grant(timeToLive.plus(reuseTime)).id();
+            sharedUntil = now.plus(reuseTime);
             objects = 0;
         }
         objects++;

@@ -10,8 +10,9 @@ import dev.plinth.client.TxnResult;
 
 /**
  * Compacts the history as Kubernetes' API servers do. Each of them calls {@link #compact} every
- * five minutes, and the first one to write a shared key compacts everything up to the revision at
- * its previous call. The others see from the version of the key that it is done. Not thread-safe.
+ * five minutes, and tries to update a shared key. The server that succeeds compacts up to the
+ * revision that it saw at its previous call. The others see that the key's version has changed, and
+ * do not compact. Not thread-safe.
  */
 public final class HistoryCompactor {
     private static final Bytes SHARED_KEY = Bytes.of("compact_rev_key");
@@ -22,7 +23,7 @@ public final class HistoryCompactor {
     private long seenVersion;
 
     /** The store's revision at the previous call; 0 before the first call. */
-    private long revision;
+    private long seenRevision;
 
     /** The caller closes the client. */
     public HistoryCompactor(PlinthClient client) {
@@ -40,19 +41,22 @@ public final class HistoryCompactor {
                 client.kv()
                         .txn(
                                 Txn.when(Cmp.version(SHARED_KEY).is(seenVersion))
-                                        .then(Put.of(SHARED_KEY, Bytes.of(Long.toString(revision))))
+                                        .then(
+                                                Put.of(
+                                                        SHARED_KEY,
+                                                        Bytes.of(Long.toString(seenRevision))))
                                         .orElse(Range.key(SHARED_KEY)));
-        long before = revision;
-        revision = result.header().revision();
+        long previousRevision = seenRevision;
+        seenRevision = result.header().revision();
         if (!result.succeeded()) {
             seenVersion = result.range(0).first().orElseThrow().version();
             return false;
         }
         seenVersion++;
-        if (before == 0) {
+        if (previousRevision == 0) {
             return false;
         }
-        client.kv().compact(before, /* physical= */ false);
+        client.kv().compact(previousRevision, /* physical= */ false);
         return true;
     }
 }

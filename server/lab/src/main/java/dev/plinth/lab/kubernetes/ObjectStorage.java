@@ -29,23 +29,22 @@ import java.util.stream.Stream;
  */
 public final class ObjectStorage {
     private final PlinthClient client;
-    private final PlinthClient watching;
+    private final PlinthClient watchClient;
 
     /** The caller closes the client. */
     public ObjectStorage(PlinthClient client) {
         this.client = client;
         // Watches require a leader. Otherwise a member without one would keep its watchers waiting.
-        this.watching = client.with(CallOptions.DEFAULT.withRequiredLeader());
+        this.watchClient = client.with(CallOptions.DEFAULT.withRequiredLeader());
     }
 
     /**
      * The result of a write.
      *
-     * @param isDone whether the write succeeded
      * @param revision the store's revision after the request
-     * @param found the current object if the write failed and there is one
+     * @param current the current object if the write failed and there is one
      */
-    public record Outcome(boolean isDone, long revision, Optional<KeyValue> found) {}
+    public record Outcome(boolean succeeded, long revision, Optional<KeyValue> current) {}
 
     /**
      * A page of a list.
@@ -123,12 +122,17 @@ public final class ObjectStorage {
     /**
      * Watches all changes after a revision, with the previous objects and progress notifications.
      */
-    public WatchCursor watch(Bytes prefix, long after) {
-        return watching.watches()
-                .open(WatchSpec.prefix(prefix).from(after + 1).withPrevious().withProgress());
+    public WatchCursor watch(Bytes prefix, long afterRevision) {
+        return watchClient
+                .watches()
+                .open(
+                        WatchSpec.prefix(prefix)
+                                .from(afterRevision + 1)
+                                .withPrevious()
+                                .withProgress());
     }
 
     public void requestProgress() {
-        watching.watches().requestProgress();
+        watchClient.watches().requestProgress();
     }
 }

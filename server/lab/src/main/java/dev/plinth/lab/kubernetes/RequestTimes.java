@@ -49,25 +49,24 @@ public final class RequestTimes {
      *
      * @return whether it succeeded
      */
-    boolean time(Kind kind, long dueNanos, Runnable request) {
+    boolean runAndRecord(Kind kind, long dueNanos, Runnable request) {
         try {
             request.run();
         } catch (EtcdException _) {
-            fail();
+            countFailure();
             return false;
         }
-        note(kind, dueNanos, clock.monotonicNanos());
+        record(kind, dueNanos, clock.monotonicNanos());
         return true;
     }
 
-    /** Counts a failed request. */
-    void fail() {
+    void countFailure() {
         failures.incrementAndGet();
     }
 
     /** Records a latency for its kind and, if that is a write, also for all writes. */
-    synchronized void note(Kind kind, long beginNanos, long endNanos) {
-        of(kind).record(beginNanos, endNanos);
+    synchronized void record(Kind kind, long beginNanos, long endNanos) {
+        latenciesOf(kind).record(beginNanos, endNanos);
         switch (kind) {
             case NODE_LEASE, NODE_STATUS, CREATION, UPDATE, DELETION ->
                     writes.record(beginNanos, endNanos);
@@ -75,24 +74,24 @@ public final class RequestTimes {
         }
     }
 
-    private Latencies of(Kind kind) {
+    private Latencies latenciesOf(Kind kind) {
         return times.computeIfAbsent(kind, _ -> new Latencies());
     }
 
     /** A percentile of the latency in milliseconds; NaN if there were no requests. */
-    public synchronized double millisAt(Kind kind, double percent) {
-        return of(kind).millisAt(percent);
+    public synchronized double percentileMillis(Kind kind, double percent) {
+        return latenciesOf(kind).percentileMillis(percent);
     }
 
     /**
      * A percentile of the latency of all kinds of writes together, in milliseconds; NaN if there
      * were none.
      */
-    public synchronized double writeMillisAt(double percent) {
-        return writes.millisAt(percent);
+    public synchronized double writePercentileMillis(double percent) {
+        return writes.percentileMillis(percent);
     }
 
-    public synchronized long writes() {
+    public synchronized long writeCount() {
         return writes.count();
     }
 

@@ -33,22 +33,22 @@ public final class ClosedLoop implements AutoCloseable {
     /** The TTL of the leases. It is so long that none expires during a later measurement. */
     private static final long LEASE_SECONDS = TimeUnit.DAYS.toSeconds(1);
 
-    // These are for load(), whose transactions stay within etcd's default limits.
-    private static final int LOAD_PUTS = 128;
-    private static final int LOAD_BYTES = 1 << 20;
-    private static final int LOAD_CLIENTS = 16;
+    // Settings of bulkPut(). They keep its transactions within etcd's default limits.
+    private static final int BULK_PUTS_MAX = 128;
+    private static final int BULK_BYTES_MAX = 1 << 20;
+    private static final int BULK_CLIENTS = 16;
 
-    private final LoopThread loop;
+    private final LoopThread eventLoop;
     private final List<LoadConnection> connections = new ArrayList<>();
 
     /**
      * The ID of the first client's lease. The other clients have the following IDs. It is random,
-     * so that two loops do not use the same leases.
+     * so that two instances of this class do not use the same leases.
      */
     private final long firstLease = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
     /** How many clients have a lease. They keep it from one run to the next. */
-    private int leases;
+    private int leaseCount;
 
     public ClosedLoop(String endpoint, int connections) {
         this(new LoopThread(), endpoint, connections);
@@ -60,10 +60,10 @@ public final class ClosedLoop implements AutoCloseable {
     }
 
     /** Runs on the given thread. Closing this object ends that thread. */
-    ClosedLoop(LoopThread loop, String endpoint, int connections) {
-        this.loop = loop;
+    ClosedLoop(LoopThread eventLoop, String endpoint, int connections) {
+        this.eventLoop = eventLoop;
         for (int i = 0; i < connections; i++) {
-            this.connections.add(loop.open(endpoint));
+            this.connections.add(eventLoop.open(endpoint));
         }
     }
 
@@ -80,12 +80,13 @@ public final class ClosedLoop implements AutoCloseable {
     }
 
     /**
-     * Connects without TLS, stores every key of the key space with {@link #load}, and disconnects.
+     * Connects without TLS, stores every key of {@code requests} with {@link #bulkPut}, and
+     * disconnects.
      */
     public static void fill(String endpoint, int connections, Workload.Requests requests)
             throws IOException, InterruptedException {
         try (ClosedLoop loop = new ClosedLoop(endpoint, connections)) {
-            loop.load(requests, requests.keySpace());
+            loop.bulkPut(requests, requests.keyCount());
         }
     }
 
@@ -96,10 +97,10 @@ public final class ClosedLoop implements AutoCloseable {
      */
     public LoadResult run(Workload workload, Workload.Requests requests, int clients, long total)
             throws IOException, InterruptedException {
-        LongFunction<MessageLite> numbered = number -> workload.request(requests, number);
+        LongFunction<MessageLite> requestByNumber = number -> workload.request(requests, number);
         return workload == Workload.LEASE_KEEP_ALIVE
-                ? renew(numbered, clients, total)
-                : run(workload.method(), numbered, clients, total);
+                ? runLeaseRenewals(requestByNumber, clients, total)
+                : run(workload.method(), requestByNumber, clients, total);
     }
 
     /**
@@ -112,7 +113,7 @@ public final class ClosedLoop implements AutoCloseable {
             int clients,
             long total)
             throws IOException, InterruptedException {
-        return runCallers(newRun(clients, total), clients, method, requests);
+        return runUnaryCalls(newRun(clients, total), clients, method, requests);
     }
 
     /** Makes calls until the time is over; each client makes at least one. */
@@ -122,7 +123,7 @@ public final class ClosedLoop implements AutoCloseable {
             int clients,
             Duration time)
             throws IOException, InterruptedException {
-        return runCallers(
+        return runUnaryCalls(
                 newRun(clients, LoadRun.ENDLESS).endAfter(time.toNanos()),
                 clients,
                 method,
@@ -135,13 +136,13 @@ public final class ClosedLoop implements AutoCloseable {
      *
      * @throws IOException if one fails
      */
-    public void load(Workload.Requests requests, long count)
+    public void bulkPut(Workload.Requests requests, long count)
             throws IOException, InterruptedException {
-        int fitting = LOAD_BYTES / Math.max(1, requests.value().size());
+        int valuesThatFit = BULK_BYTES_MAX / Math.max(1, requests.value().size());
         // A transaction must not put a key twice.
-        int puts = Math.clamp(fitting, 1, Math.min(LOAD_PUTS, requests.keySpace()));
-        long total = Math.ceilDiv(count, puts);
-        run(KVGrpc.getTxnMethod(), number -> requests.txn(number, puts), LOAD_CLIENTS, total)
+        int putsPerTxn = Math.clamp(valuesThatFit, 1, Math.min(BULK_PUTS_MAX, requests.keyCount()));
+        long total = Math.ceilDiv(count, putsPerTxn);
+        run(KVGrpc.getTxnMethod(), number -> requests.txn(number, putsPerTxn), BULK_CLIENTS, total)
                 .requireNoFailure();
     }
 
@@ -156,7 +157,7 @@ public final class ClosedLoop implements AutoCloseable {
         return new LoadRun(new SystemClock(), LoadPace.UNLIMITED, clients, total);
     }
 
-    private LoadResult runCallers(
+    private LoadResult runUnaryCalls(
             LoadRun run,
             int clients,
             MethodDescriptor<?, ?> method,
@@ -169,13 +170,17 @@ public final class ClosedLoop implements AutoCloseable {
     }
 
     /** Grants a lease to each client that has none yet, and then measures the renewals. */
-    private LoadResult renew(LongFunction<MessageLite> renewals, int clients, long total)
+    private LoadResult runLeaseRenewals(LongFunction<MessageLite> renewals, int clients, long total)
             throws IOException, InterruptedException {
-        if (leases < clients) {
-            long first = firstLease + leases;
-            int missing = clients - leases;
-            run(LeaseGrpc.getLeaseGrantMethod(), number -> grant(first + number), missing, missing);
-            leases = clients;
+        if (leaseCount < clients) {
+            long first = firstLease + leaseCount;
+            int missing = clients - leaseCount;
+            run(
+                    LeaseGrpc.getLeaseGrantMethod(),
+                    number -> grantRequest(first + number),
+                    missing,
+                    missing);
+            leaseCount = clients;
         }
         LoadRun run = newRun(clients, total);
         return runClients(
@@ -186,7 +191,7 @@ public final class ClosedLoop implements AutoCloseable {
                                 run, connectionOf(client), renewals.apply(firstLease + client)));
     }
 
-    private static LeaseGrantRequest grant(long lease) {
+    private static LeaseGrantRequest grantRequest(long lease) {
         return LeaseGrantRequest.newBuilder().setID(lease).setTTL(LEASE_SECONDS).build();
     }
 
@@ -197,14 +202,14 @@ public final class ClosedLoop implements AutoCloseable {
     private LoadResult runClients(LoadRun run, int clients, IntFunction<LoadRun.Client> newClient)
             throws IOException, InterruptedException {
         List<LoadRun.Client> all = IntStream.range(0, clients).mapToObj(newClient).toList();
-        // Start all clients in one task, so that the first requests of a connection share a write
-        // like the later ones.
-        loop.group().execute(() -> all.forEach(LoadRun.Client::start));
-        return resultOf(run);
+        // Start all clients in one task, so that each connection sends their first requests in one
+        // socket write, as it does with later requests.
+        eventLoop.group().execute(() -> all.forEach(LoadRun.Client::start));
+        return awaitResult(run);
     }
 
     /** Waits for the end of a run, and throws if none of its calls succeeded. */
-    static LoadResult resultOf(LoadRun run) throws IOException, InterruptedException {
+    static LoadResult awaitResult(LoadRun run) throws IOException, InterruptedException {
         LoadResult result = run.await();
         if (result.latencies().count() == 0) {
             throw new IOException("every call failed: " + result.latencies().firstError());
@@ -214,6 +219,6 @@ public final class ClosedLoop implements AutoCloseable {
 
     @Override
     public void close() {
-        loop.close();
+        eventLoop.close();
     }
 }

@@ -36,22 +36,21 @@ public final class FirstWrites implements AutoCloseable {
             RangeRequest.newBuilder().setKey(PUT.getKey()).setSerializable(true).build();
 
     private static final long TICK_MILLIS = 10;
-    private static final int REPEATS_PER_TICK = 10;
-    private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final int RETRIES_PER_TICK = 10;
+    private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /**
-     * The shortest wait before a request without a response is repeated. A put that a member has
-     * passed to a dead leader may get no response for many seconds. The wait doubles with each
-     * repetition, or members that are only busy would never catch up.
+     * A request without a response is retried after a timeout, because a put that a member has
+     * passed to a dead leader may get no response for many seconds. The timeout doubles with each
+     * retry, so that busy members can catch up.
      */
-    private static final long AFTER_SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long RESPONSE_TIMEOUT_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(250);
 
     /**
-     * With hundreds of stores, the wait before the first repetition is this time multiplied by
-     * their number. Their puts wait for each other, so earlier repetitions would be most of the
-     * load that is measured.
+     * The first timeout grows with the number of stores, because their puts wait for each other.
+     * With hundreds of stores and a short timeout, retries would be most of the load.
      */
-    private static final long SILENCE_NANOS_PER_STORE = TimeUnit.MILLISECONDS.toNanos(2);
+    private static final long RESPONSE_TIMEOUT_NANOS_PER_STORE = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final LoopThread loop = new LoopThread();
 
@@ -59,18 +58,19 @@ public final class FirstWrites implements AutoCloseable {
     private final Map<String, LoadConnection> connections = new HashMap<>();
 
     /**
-     * Returns for each store the time from {@code beginNanos} until it has acknowledged a put.
+     * Sends a put to each store. Returns for each store the time from {@code beginNanos} until it
+     * has acknowledged one.
      *
      * @throws IOException with a store's last error if it takes longer than the limit
      */
-    public Latencies await(List<String> endpoints, long beginNanos, Duration limit)
+    public Latencies putAndAwaitAll(List<String> endpoints, long beginNanos, Duration limit)
             throws IOException, InterruptedException {
         return await(new Round(KVGrpc.getPutMethod(), PUT, endpoints, beginNanos), limit);
     }
 
     /**
      * Opens the connections, and waits until each store serves a read from its own replica. Unlike
-     * a put, that does not wake a quiescent keyspace.
+     * a put, that does not wake an idle keyspace.
      *
      * @throws IOException with a store's last error if it takes longer than the limit
      */
@@ -88,12 +88,18 @@ public final class FirstWrites implements AutoCloseable {
         Future<?> ticks =
                 loop.group()
                         .scheduleWithFixedDelay(
-                                round::repeat, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+                                round::retryDueStores,
+                                TICK_MILLIS,
+                                TICK_MILLIS,
+                                TimeUnit.MILLISECONDS);
         try {
             return round.complete.get(limit.toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             String missingStores =
-                    loop.group().submit(round::missingStores).syncUninterruptibly().getNow();
+                    loop.group()
+                            .submit(round::describeMissingStores)
+                            .syncUninterruptibly()
+                            .getNow();
             throw new IOException("after " + limit.toSeconds() + " s, " + missingStores, e);
         } finally {
             ticks.cancel(false);
@@ -108,8 +114,8 @@ public final class FirstWrites implements AutoCloseable {
         final MethodDescriptor<?, ?> method;
         final MessageLite request;
         final long beginNanos;
-        final long silenceNanos;
-        final int total;
+        final long firstTimeoutNanos;
+        final int storeCount;
 
         Round(
                 MethodDescriptor<?, ?> method,
@@ -119,19 +125,22 @@ public final class FirstWrites implements AutoCloseable {
             this.method = method;
             this.request = request;
             this.beginNanos = beginNanos;
-            this.total = endpoints.size();
-            this.silenceNanos = Math.max(AFTER_SILENCE_NANOS, total * SILENCE_NANOS_PER_STORE);
+            this.storeCount = endpoints.size();
+            this.firstTimeoutNanos =
+                    Math.max(
+                            RESPONSE_TIMEOUT_NANOS_MIN,
+                            storeCount * RESPONSE_TIMEOUT_NANOS_PER_STORE);
             endpoints.forEach(endpoint -> waiting.add(new Store(this, endpoint)));
         }
 
-        /** Sends the request again to some of the stores whose repetition is due. */
-        void repeat() {
+        /** Sends the request again to some of the stores whose retry is due. */
+        void retryDueStores() {
             long now = System.nanoTime();
-            for (int left = waiting.size(), sent = 0; left > 0 && sent < REPEATS_PER_TICK; left--) {
+            for (int left = waiting.size(), sent = 0; left > 0 && sent < RETRIES_PER_TICK; left--) {
                 Store store = waiting.remove();
                 if (!store.isDone) {
                     waiting.add(store);
-                    if (now - store.dueNanos >= 0) {
+                    if (now - store.retryAtNanos >= 0) {
                         store.send();
                         sent++;
                     }
@@ -139,10 +148,10 @@ public final class FirstWrites implements AutoCloseable {
             }
         }
 
-        String missingStores() {
-            return (total - times.count())
+        String describeMissingStores() {
+            return (storeCount - times.count())
                     + " of "
-                    + total
+                    + storeCount
                     + " stores have served no "
                     + method.getBareMethodName()
                     + waiting.stream()
@@ -159,10 +168,10 @@ public final class FirstWrites implements AutoCloseable {
         final String endpoint;
 
         /** When the request is repeated, unless the store has served it by then. */
-        long dueNanos;
+        long retryAtNanos;
 
         /** How long the next request may stay without a response before it is repeated. */
-        long patienceNanos;
+        long timeoutNanos;
 
         boolean isDone;
         String lastError = "no response";
@@ -170,39 +179,39 @@ public final class FirstWrites implements AutoCloseable {
         Store(Round round, String endpoint) {
             this.round = round;
             this.endpoint = endpoint;
-            this.patienceNanos = round.silenceNanos;
+            this.timeoutNanos = round.firstTimeoutNanos;
         }
 
         void send() {
-            dueNanos = System.nanoTime() + patienceNanos;
+            retryAtNanos = System.nanoTime() + timeoutNanos;
             LoadConnection connection = connections.get(endpoint);
             if (connection == null || connection.isLost()) {
                 connection = loop.open(endpoint);
                 connections.put(endpoint, connection);
             } else if (connection.isOpening()) {
-                // The last put has not left yet. Further puts would queue up behind it, and would
-                // all run in the end.
+                // The previous request still waits for the connection. Retries would queue up
+                // behind it, and would all be sent once the connection opens.
                 return;
             }
-            patienceNanos *= 2;
+            timeoutNanos *= 2;
             connection.call(round.method, round.request, this);
         }
 
         @Override
-        public void data(ByteBuf bytes) {
+        public void onData(ByteBuf bytes) {
             // Only the status matters.
         }
 
         @Override
-        public void ended(Status status) {
+        public void onEnd(Status status) {
             if (!status.isOk()) {
                 lastError = LoadHeaderCodec.text(status);
-                patienceNanos = round.silenceNanos;
-                dueNanos = System.nanoTime() + AFTER_FAILURE_NANOS;
+                timeoutNanos = round.firstTimeoutNanos;
+                retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
             } else if (!isDone) {
                 isDone = true;
                 round.times.record(round.beginNanos, System.nanoTime());
-                if (round.times.count() == round.total) {
+                if (round.times.count() == round.storeCount) {
                     round.complete.complete(round.times);
                 }
             }

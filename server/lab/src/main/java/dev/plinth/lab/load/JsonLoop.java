@@ -42,8 +42,8 @@ public final class JsonLoop {
     private final InetSocketAddress address;
     private final List<ByteBuf> requests = new ArrayList<>();
 
-    /** Why the first client that lost its connection has lost it; null if none has. */
-    private volatile @Nullable String firstLoss;
+    /** Why the first connection was lost; null if none was. */
+    private volatile @Nullable String firstLossReason;
 
     /**
      * Encodes the requests, and does not connect yet.
@@ -102,17 +102,17 @@ public final class JsonLoop {
                     .mapToObj(_ -> new Poster(run, loop.group().next()))
                     .toList()
                     .forEach(Poster::connect);
-            LoadResult result = ClosedLoop.resultOf(run);
-            if (firstLoss != null) {
-                throw new IOException("a JSON client has lost its connection: " + firstLoss);
+            LoadResult result = ClosedLoop.awaitResult(run);
+            if (firstLossReason != null) {
+                throw new IOException("a JSON client has lost its connection: " + firstLossReason);
             }
             return result;
         }
     }
 
     /**
-     * A client that posts requests on its own connection. If that is lost, it ends the run, because
-     * it could only count failures.
+     * A client that posts requests on its own connection. If it loses the connection, it ends the
+     * whole run, because all its further requests would fail.
      */
     private final class Poster extends LoadRun.Client {
         private final LoadRun run;
@@ -149,20 +149,20 @@ public final class JsonLoop {
                 ByteBuf request = requests.get((int) (number % DISTINCT_REQUESTS));
                 var _ = channel.writeAndFlush(request.retainedDuplicate(), channel.voidPromise());
             } else {
-                lost();
+                onConnectionLost();
             }
         }
 
-        private void lost() {
+        private void onConnectionLost() {
             if (awaitsResponse) {
                 awaitsResponse = false;
-                firstLoss = Objects.requireNonNullElse(firstLoss, lossReason);
+                firstLossReason = Objects.requireNonNullElse(firstLossReason, lossReason);
                 run.stop();
                 failed(/* kind= */ 0, lossReason);
             }
         }
 
-        private void answered() {
+        private void onResponse() {
             awaitsResponse = false;
             if (status.equals(HttpResponseStatus.OK)) {
                 succeeded(/* kind= */ 0, now());
@@ -179,7 +179,7 @@ public final class JsonLoop {
                 } else if (part instanceof HttpResponse response) {
                     status = response.status();
                 } else if (part instanceof LastHttpContent && awaitsResponse) {
-                    answered();
+                    onResponse();
                 }
             }
 
@@ -191,7 +191,7 @@ public final class JsonLoop {
 
             @Override
             public void channelInactive(ChannelHandlerContext ctx) {
-                lost();
+                onConnectionLost();
             }
         }
     }

@@ -11,9 +11,10 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The logical clients of a {@link ClosedLoop}. They call through a {@link LoadConnection}, which
- * needs less CPU time than grpc-java, and report each outcome to their {@link LoadRun}. Only the
- * event loop of their connection runs them.
+ * The logical clients of a {@link ClosedLoop}, each of which makes one call after the other. They
+ * are <em>lean</em> because they call through a {@link LoadConnection}, which needs less CPU time
+ * than grpc-java. They report each outcome to their {@link LoadRun}. Only the event loop of their
+ * connection runs them.
  */
 final class LeanClients {
     private static final Status NO_RESPONSE =
@@ -26,12 +27,12 @@ final class LeanClients {
         final LoadConnection connection;
 
         LeanClient(LoadRun run, LoadConnection connection) {
-            super(run, connection.thread());
+            super(run, connection.eventLoop());
             this.connection = connection;
         }
 
         /** Records the outcome of a call, after which this client makes its next one. */
-        final void count(Status status) {
+        final void recordOutcome(Status status) {
             if (status.isOk()) {
                 succeeded(/* kind= */ 0, now());
             } else {
@@ -40,7 +41,7 @@ final class LeanClients {
         }
     }
 
-    /** Makes a call for each request. */
+    /** Makes one unary call after the other. */
     static final class Caller extends LeanClient {
         private final MethodDescriptor<?, ?> method;
         private final LongFunction<MessageLite> requests;
@@ -63,20 +64,20 @@ final class LeanClients {
         }
 
         @Override
-        public void data(ByteBuf bytes) {
+        public void onData(ByteBuf bytes) {
             hasResponse = true;
         }
 
         @Override
-        public void ended(Status status) {
-            count(status.isOk() && !hasResponse ? NO_RESPONSE : status);
+        public void onEnd(Status status) {
+            recordOutcome(status.isOk() && !hasResponse ? NO_RESPONSE : status);
         }
     }
 
     /** Renews a lease over and over, on one stream. */
     static final class Renewer extends LeanClient {
         private final MessageLite request;
-        private LoadMessageReader responses = new LoadMessageReader(this::renewed);
+        private LoadMessageReader responses = new LoadMessageReader(this::onResponse);
         private @Nullable LoadStream stream;
         private boolean awaitsResponse;
 
@@ -95,34 +96,34 @@ final class LeanClients {
         }
 
         @Override
-        public void data(ByteBuf bytes) throws IOException {
+        public void onData(ByteBuf bytes) throws IOException {
             responses.add(bytes);
         }
 
-        private void renewed(ByteBuf message) throws IOException {
+        private void onResponse(ByteBuf message) throws IOException {
             if (!awaitsResponse) {
                 throw new IOException("more responses than renewals");
             }
             // A server reports a missing lease in the response, not as an error.
             long ttl = LeaseKeepAliveResponse.parseFrom(message.nioBuffer()).getTTL();
             awaitsResponse = false;
-            count(ttl > 0 ? Status.OK : EXPIRED);
+            recordOutcome(ttl > 0 ? Status.OK : EXPIRED);
         }
 
         @Override
-        protected void finished() {
+        protected void onFinished() {
             if (stream != null) {
-                stream.finish();
+                stream.halfClose();
             }
         }
 
         @Override
-        public void ended(Status status) {
+        public void onEnd(Status status) {
             stream = null;
-            responses = new LoadMessageReader(this::renewed);
+            responses = new LoadMessageReader(this::onResponse);
             if (awaitsResponse) {
                 awaitsResponse = false;
-                count(status.isOk() ? NO_RESPONSE : status);
+                recordOutcome(status.isOk() ? NO_RESPONSE : status);
             }
         }
     }

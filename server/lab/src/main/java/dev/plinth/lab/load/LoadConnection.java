@@ -35,30 +35,30 @@ final class LoadConnection {
 
     private final Channel channel = new EpollSocketChannel();
     private final LoadFrameWriter frames = new LoadFrameWriter(channel);
-    private final LoadHeaderCodec headers;
+    private final LoadHeaderCodec headerCodec;
     private final IntObjectMap<LoadStream> streams = new IntObjectHashMap<>();
 
     /** Streams with something to send. They may wait for a window or for other streams to end. */
-    private final Queue<LoadStream> writers = new ArrayDeque<>();
+    private final Queue<LoadStream> pendingStreams = new ArrayDeque<>();
 
     // The server's limits. No stream starts before its first settings have arrived.
     private boolean hasSettings;
     private long streamsMax = Long.MAX_VALUE;
-    private long initialWindow = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
-    private long window = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+    private long initialStreamWindow = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+    private long connectionWindow = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 
-    private int nextId = 1;
+    private int nextStreamId = 1;
 
     /** Received bytes for which this client has not sent a window update yet. */
-    private int received;
+    private int unacknowledgedBytes;
 
-    private boolean isFlushDue;
+    private boolean isFlushScheduled;
 
     /** Why no more streams can start; null while they can. */
     private @Nullable Status refusal;
 
     private LoadConnection(String scheme, String endpoint) {
-        headers = new LoadHeaderCodec(scheme, endpoint);
+        headerCodec = new LoadHeaderCodec(scheme, endpoint);
     }
 
     /**
@@ -100,7 +100,7 @@ final class LoadConnection {
     void call(MethodDescriptor<?, ?> method, MessageLite request, LoadStream.Listener listener) {
         LoadStream stream = new LoadStream(this, method, listener);
         stream.send(request);
-        stream.finish();
+        stream.halfClose();
     }
 
     /** Whether all further calls fail. */
@@ -116,33 +116,35 @@ final class LoadConnection {
         return !hasSettings && refusal == null;
     }
 
-    EventLoop thread() {
+    EventLoop eventLoop() {
         return channel.eventLoop();
     }
 
     /** Queues a stream that has something to send, and makes sure that a flush follows. */
-    void wantsToWrite(LoadStream stream) {
-        writers.add(stream);
-        if (!isFlushDue) {
-            isFlushDue = true;
+    void scheduleWrite(LoadStream stream) {
+        pendingStreams.add(stream);
+        if (!isFlushScheduled) {
+            isFlushScheduled = true;
             channel.eventLoop().execute(this::flush);
         }
     }
 
     /** Sends what the server's limits allow. */
     void flush() {
-        isFlushDue = false;
-        for (int left = writers.size(); left > 0; left--) {
-            LoadStream stream = writers.remove();
-            if (stream.id == 0 && !stream.isOver) {
+        isFlushScheduled = false;
+        for (int left = pendingStreams.size(); left > 0; left--) {
+            LoadStream stream = pendingStreams.remove();
+            // A stream's ID is 0 until the stream has started.
+            if (stream.id == 0 && !stream.hasEnded) {
                 start(stream);
             }
-            if (stream.id != 0 && !stream.isOver) {
-                long allowed = Math.min(window, initialWindow + stream.credit);
-                window -= stream.write(frames, allowed);
+            if (stream.id != 0 && !stream.hasEnded) {
+                long allowed =
+                        Math.min(connectionWindow, initialStreamWindow + stream.sendWindowDelta);
+                connectionWindow -= stream.write(frames, allowed);
             }
-            if (stream.hasUnsent() && !stream.isOver) {
-                writers.add(stream);
+            if (stream.hasUnsent() && !stream.hasEnded) {
+                pendingStreams.add(stream);
             }
         }
         frames.flush();
@@ -155,26 +157,27 @@ final class LoadConnection {
     private void start(LoadStream stream) {
         if (refusal != null) {
             end(stream, refusal);
-        } else if (nextId < 0) {
+        } else if (nextStreamId < 0) {
             // The ID has overflowed.
             end(stream, Status.UNAVAILABLE.withDescription("all stream numbers are used up"));
         } else if (hasSettings && streams.size() < streamsMax) {
             try {
-                frames.headers(nextId, headers.request(nextId, stream.method));
+                frames.headers(
+                        nextStreamId, headerCodec.encodeRequest(nextStreamId, stream.method));
             } catch (Http2Exception e) {
                 end(stream, Status.INTERNAL.withDescription(e.toString()));
                 return;
             }
-            stream.id = nextId;
-            nextId += 2;
+            stream.id = nextStreamId;
+            nextStreamId += 2;
             streams.put(stream.id, stream);
         }
     }
 
     private void end(LoadStream stream, Status status) {
         streams.remove(stream.id);
-        stream.isOver = true;
-        stream.listener.ended(status);
+        stream.hasEnded = true;
+        stream.listener.onEnd(status);
     }
 
     /**
@@ -190,7 +193,7 @@ final class LoadConnection {
 
     // The LoadFrameReader calls the following methods.
 
-    void connected() {
+    void onConnected() {
         frames.preface(STREAM_WINDOW_BYTES, CONNECTION_WINDOW_BYTES);
         frames.flush();
     }
@@ -199,22 +202,25 @@ final class LoadConnection {
      * Notes that frames are being read. The reader calls {@link #flush} after them, so no flush has
      * to be scheduled.
      */
-    void reading() {
-        isFlushDue = true;
+    void onReadStart() {
+        isFlushScheduled = true;
     }
 
     /** Takes a DATA frame, whose {@code length} includes padding. */
-    void data(int id, ByteBuf bytes, int length, boolean isLast) throws IOException {
-        received = replenish(/* id= */ 0, received + length, CONNECTION_WINDOW_BYTES);
+    void onData(int id, ByteBuf bytes, int length, boolean isLast) throws IOException {
+        unacknowledgedBytes =
+                updateWindowIfDue(
+                        /* id= */ 0, unacknowledgedBytes + length, CONNECTION_WINDOW_BYTES);
         LoadStream stream = streams.get(id);
         if (stream == null) {
             return;
         }
-        stream.listener.data(bytes);
+        stream.listener.onData(bytes);
         if (isLast) {
             endByServer(stream, Status.INTERNAL.withDescription("the response has no trailers"));
         } else {
-            stream.received = replenish(id, stream.received + length, STREAM_WINDOW_BYTES);
+            stream.unacknowledgedBytes =
+                    updateWindowIfDue(id, stream.unacknowledgedBytes + length, STREAM_WINDOW_BYTES);
         }
     }
 
@@ -224,7 +230,7 @@ final class LoadConnection {
      *
      * @param id the stream, or 0 for the connection
      */
-    private int replenish(int id, int used, int size) {
+    private int updateWindowIfDue(int id, int used, int size) {
         if (used < size / 4) {
             return used;
         }
@@ -232,23 +238,23 @@ final class LoadConnection {
         return 0;
     }
 
-    void headers(int id, ByteBuf block, boolean isLast) throws Http2Exception {
+    void onHeaders(int id, ByteBuf block, boolean isLast) throws Http2Exception {
         // Decode even headers that are not needed, because they may change the HPACK table.
-        Http2Headers decoded = headers.response(id, block);
+        Http2Headers decoded = headerCodec.decodeResponse(id, block);
         LoadStream stream = streams.get(id);
         if (isLast && stream != null) {
             endByServer(stream, LoadHeaderCodec.status(decoded));
         }
     }
 
-    void settings(ByteBuf payload) throws Http2Exception {
+    void onSettings(ByteBuf payload) throws Http2Exception {
         while (payload.isReadable()) {
             char setting = payload.readChar();
             long value = payload.readUnsignedInt();
             switch (setting) {
-                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE -> headers.limitTable(value);
+                case Http2CodecUtil.SETTINGS_HEADER_TABLE_SIZE -> headerCodec.limitTable(value);
                 case Http2CodecUtil.SETTINGS_MAX_CONCURRENT_STREAMS -> streamsMax = value;
-                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> initialWindow = value;
+                case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> initialStreamWindow = value;
                 default -> {
                     // The others do not limit what this client sends.
                 }
@@ -258,20 +264,20 @@ final class LoadConnection {
         frames.acknowledgeSettings();
     }
 
-    void ping(long payload) {
+    void onPing(long payload) {
         frames.acknowledgePing(payload);
     }
 
-    void windowUpdate(int id, int bytes) {
+    void onWindowUpdate(int id, int bytes) {
         LoadStream stream = streams.get(id);
         if (id == 0) {
-            window += bytes;
+            connectionWindow += bytes;
         } else if (stream != null) {
-            stream.credit += bytes;
+            stream.sendWindowDelta += bytes;
         }
     }
 
-    void reset(int id, String reason) {
+    void onReset(int id, String reason) {
         LoadStream stream = streams.get(id);
         if (stream != null) {
             end(stream, Status.UNAVAILABLE.withDescription("RST_STREAM: " + reason));
@@ -279,7 +285,7 @@ final class LoadConnection {
     }
 
     /** Takes a GOAWAY frame. The server still responds to the streams up to {@code lastId}. */
-    void goAway(int lastId, String reason) {
+    void onGoAway(int lastId, String reason) {
         refuseAbove(lastId, "GOAWAY: " + reason);
     }
 

@@ -30,7 +30,7 @@ final class LoadFrameReader extends ByteToMessageDecoder {
     /**
      * Whether the last HEADERS frame had END_STREAM, which its CONTINUATION frames do not repeat.
      */
-    private boolean doHeadersEndStream;
+    private boolean hasEndStreamFlag;
 
     LoadFrameReader(LoadConnection connection) {
         this.connection = connection;
@@ -38,13 +38,13 @@ final class LoadFrameReader extends ByteToMessageDecoder {
 
     @Override
     public void channelActive(ChannelHandlerContext context) {
-        connection.connected();
+        connection.onConnected();
     }
 
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> unused)
             throws IOException, Http2Exception {
-        connection.reading();
+        connection.onReadStart();
         while (in.readableBytes() >= Http2CodecUtil.FRAME_HEADER_LENGTH) {
             int length = in.getUnsignedMedium(in.readerIndex());
             if (length > Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE) {
@@ -58,41 +58,43 @@ final class LoadFrameReader extends ByteToMessageDecoder {
             byte type = in.skipBytes(3).readByte();
             int flags = in.readUnsignedByte();
             int stream = Http2CodecUtil.readUnsignedInt(in);
-            frame(type, flags, stream, in.readSlice(length));
+            handleFrame(type, flags, stream, in.readSlice(length));
         }
     }
 
-    private void frame(byte type, int flags, int stream, ByteBuf payload)
+    private void handleFrame(byte type, int flags, int stream, ByteBuf payload)
             throws IOException, Http2Exception {
         switch (type) {
             case Http2FrameTypes.DATA -> {
                 int length = payload.readableBytes();
                 boolean isLast = has(flags, Http2Flags.END_STREAM);
-                connection.data(stream, unpadded(flags, payload), length, isLast);
+                connection.onData(stream, unpadded(flags, payload), length, isLast);
             }
             case Http2FrameTypes.HEADERS -> {
-                doHeadersEndStream = has(flags, Http2Flags.END_STREAM);
-                int priority = has(flags, Http2Flags.PRIORITY) ? PRIORITY_BYTES : 0;
-                headers(flags, stream, unpadded(flags, payload).skipBytes(priority));
+                hasEndStreamFlag = has(flags, Http2Flags.END_STREAM);
+                int priorityBytes = has(flags, Http2Flags.PRIORITY) ? PRIORITY_BYTES : 0;
+                handleHeaderFragment(
+                        flags, stream, unpadded(flags, payload).skipBytes(priorityBytes));
             }
-            case Http2FrameTypes.CONTINUATION -> headers(flags, stream, payload);
+            case Http2FrameTypes.CONTINUATION -> handleHeaderFragment(flags, stream, payload);
             case Http2FrameTypes.SETTINGS -> {
                 if (!has(flags, Http2Flags.ACK)) {
-                    connection.settings(payload);
+                    connection.onSettings(payload);
                 }
             }
             case Http2FrameTypes.PING -> {
                 if (!has(flags, Http2Flags.ACK)) {
-                    connection.ping(payload.readLong());
+                    connection.onPing(payload.readLong());
                 }
             }
             case Http2FrameTypes.WINDOW_UPDATE ->
-                    connection.windowUpdate(stream, Http2CodecUtil.readUnsignedInt(payload));
-            case Http2FrameTypes.RST_STREAM -> connection.reset(stream, error(payload));
+                    connection.onWindowUpdate(stream, Http2CodecUtil.readUnsignedInt(payload));
+            case Http2FrameTypes.RST_STREAM -> connection.onReset(stream, readErrorName(payload));
             case Http2FrameTypes.GO_AWAY -> {
                 int lastStream = Http2CodecUtil.readUnsignedInt(payload);
-                String reason = error(payload) + " " + payload.toString(StandardCharsets.UTF_8);
-                connection.goAway(lastStream, reason.strip());
+                String reason =
+                        readErrorName(payload) + " " + payload.toString(StandardCharsets.UTF_8);
+                connection.onGoAway(lastStream, reason.strip());
             }
             default -> {
                 // HTTP/2 requires that unknown frames are ignored.
@@ -100,13 +102,13 @@ final class LoadFrameReader extends ByteToMessageDecoder {
         }
     }
 
-    private void headers(int flags, int stream, ByteBuf part) throws Http2Exception {
+    private void handleHeaderFragment(int flags, int stream, ByteBuf part) throws Http2Exception {
         if (!has(flags, Http2Flags.END_HEADERS)) {
             headerBlock.writeBytes(part);
             return;
         }
         ByteBuf whole = headerBlock.isReadable() ? headerBlock.writeBytes(part) : part;
-        connection.headers(stream, whole, doHeadersEndStream);
+        connection.onHeaders(stream, whole, hasEndStreamFlag);
         headerBlock.clear();
     }
 
@@ -119,7 +121,7 @@ final class LoadFrameReader extends ByteToMessageDecoder {
         return payload.writerIndex(payload.writerIndex() - padding);
     }
 
-    private static String error(ByteBuf payload) {
+    private static String readErrorName(ByteBuf payload) {
         long code = payload.readUnsignedInt();
         return Objects.toString(Http2Error.valueOf(code), "error " + code);
     }

@@ -18,7 +18,7 @@ final class LoadFrameWriter {
     private static final int SETTING_BYTES = 6;
 
     private final Channel channel;
-    private @Nullable ByteBuf collected;
+    private @Nullable ByteBuf pendingFrames;
 
     LoadFrameWriter(Channel channel) {
         this.channel = channel;
@@ -73,9 +73,9 @@ final class LoadFrameWriter {
 
     /** Sends the frames since the last call. */
     void flush() {
-        if (collected != null) {
-            ByteBuf frames = collected;
-            collected = null;
+        if (pendingFrames != null) {
+            ByteBuf frames = pendingFrames;
+            pendingFrames = null;
             var _ = channel.writeAndFlush(frames, channel.voidPromise());
         }
     }
@@ -86,9 +86,9 @@ final class LoadFrameWriter {
     }
 
     private ByteBuf buffer() {
-        if (collected == null) {
-            collected = channel.alloc().ioBuffer(INITIAL_BYTES);
+        if (pendingFrames == null) {
+            pendingFrames = channel.alloc().ioBuffer(INITIAL_BYTES);
         }
-        return collected;
+        return pendingFrames;
     }
 }

@@ -14,9 +14,9 @@ import io.netty.util.AsciiString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes and decodes the compressed HTTP/2 headers (HPACK) of one {@link LoadConnection}. Requests
- * have the headers of a usual gRPC client and use the dynamic table as it does, so they cost a
- * server the same. Not thread-safe.
+ * Encodes and decodes the compressed HTTP/2 headers (HPACK) of one {@link LoadConnection}. It sends
+ * the same headers as an ordinary gRPC client, and uses the dynamic table in the same way, so that
+ * the server has the same work. Not thread-safe.
  */
 final class LoadHeaderCodec {
     private static final AsciiString STATUS = AsciiString.cached("grpc-status");
@@ -29,7 +29,7 @@ final class LoadHeaderCodec {
     private final String authority;
 
     /** The method of {@link #lastBlock}, if that block may be sent again. */
-    private @Nullable MethodDescriptor<?, ?> repeatable;
+    private @Nullable MethodDescriptor<?, ?> cachedMethod;
 
     private byte[] lastBlock = {};
 
@@ -39,8 +39,8 @@ final class LoadHeaderCodec {
     }
 
     /** The header block of the next request. The caller must send it, and must not change it. */
-    byte[] request(int stream, MethodDescriptor<?, ?> method) throws Http2Exception {
-        if (!method.equals(repeatable)) {
+    byte[] encodeRequest(int stream, MethodDescriptor<?, ?> method) throws Http2Exception {
+        if (!method.equals(cachedMethod)) {
             Http2Headers headers =
                     new DefaultHttp2Headers()
                             .method("POST")
@@ -53,14 +53,14 @@ final class LoadHeaderCodec {
             ByteBuf block = Unpooled.buffer();
             encoder.encodeHeaders(stream, headers, block);
             lastBlock = ByteBufUtil.getBytes(block);
-            repeatable = leavesTableUnchanged(lastBlock) ? method : null;
+            cachedMethod = leavesTableUnchanged(lastBlock) ? method : null;
         }
         return lastBlock;
     }
 
     /**
-     * Whether a block only refers to entries of the table, so that it can be sent again. Only such
-     * a reference starts with a byte whose highest bit is set, which in Java is a negative byte.
+     * Whether a block consists only of references to the HPACK table, so that it can be sent again.
+     * In HPACK, a byte with the highest bit set (a negative byte in Java) starts such a reference.
      */
     private static boolean leavesTableUnchanged(byte[] block) {
         for (byte each : block) {
@@ -74,11 +74,11 @@ final class LoadHeaderCodec {
     /** Follows the server's limit for the table of request headers. */
     void limitTable(long bytes) throws Http2Exception {
         encoder.maxHeaderTableSize(bytes);
-        repeatable = null;
+        cachedMethod = null;
     }
 
     /** Decodes a block of the server. No block may be left out, since each may change the table. */
-    Http2Headers response(int stream, ByteBuf block) throws Http2Exception {
+    Http2Headers decodeResponse(int stream, ByteBuf block) throws Http2Exception {
         return decoder.decodeHeaders(stream, block);
     }
 

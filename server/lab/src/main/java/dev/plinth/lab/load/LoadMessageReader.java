@@ -12,7 +12,7 @@ final class LoadMessageReader {
     /** Receives a message without its prefix. The bytes are valid until it returns. */
     @FunctionalInterface
     interface Receiver {
-        void message(ByteBuf message) throws IOException;
+        void onMessage(ByteBuf message) throws IOException;
     }
 
     private final Receiver receiver;
@@ -42,7 +42,7 @@ final class LoadMessageReader {
             if (length > in.readableBytes() - LoadStream.PREFIX_BYTES) {
                 return;
             }
-            receiver.message(in.skipBytes(LoadStream.PREFIX_BYTES).readSlice((int) length));
+            receiver.onMessage(in.skipBytes(LoadStream.PREFIX_BYTES).readSlice((int) length));
         }
     }
 }

@@ -23,17 +23,16 @@ final class LoadStream {
          * Receives the next bytes of the responses, with their prefixes. They are valid until this
          * method returns.
          */
-        void data(ByteBuf bytes) throws IOException;
+        void onData(ByteBuf bytes) throws IOException;
 
         /** The call is over. Nothing follows. */
-        void ended(Status status);
+        void onEnd(Status status);
     }
 
     private final LoadConnection connection;
     private final Queue<ByteBuffer> unsent = new ArrayDeque<>(1);
 
-    /** Whether {@link #finish} was called. */
-    private boolean isFinished;
+    private boolean isHalfCloseRequested;
 
     final MethodDescriptor<?, ?> method;
     final Listener listener;
@@ -42,16 +41,16 @@ final class LoadStream {
     int id;
 
     /**
-     * The bytes of the server's window updates, minus the bytes sent. The stream may still send its
+     * The sum of the server's window updates, minus the bytes sent. The stream may still send its
      * initial window plus this number.
      */
-    long credit;
+    long sendWindowDelta;
 
     /** Received bytes for which this client has not sent a window update yet. */
-    int received;
+    int unacknowledgedBytes;
 
     /** Whether the listener has been told that the call has ended. */
-    boolean isOver;
+    boolean hasEnded;
 
     /** Creates a call. Nothing is sent until its first message. */
     LoadStream(LoadConnection connection, MethodDescriptor<?, ?> method, Listener listener) {
@@ -73,8 +72,8 @@ final class LoadStream {
     }
 
     /** Tells the server that no more messages follow. */
-    void finish() {
-        isFinished = true;
+    void halfClose() {
+        isHalfCloseRequested = true;
         if (unsent.isEmpty()) {
             // No message is left to carry END_STREAM, so an empty DATA frame does.
             enqueue(ByteBuffer.allocate(0));
@@ -83,7 +82,7 @@ final class LoadStream {
 
     private void enqueue(ByteBuffer bytes) {
         if (unsent.isEmpty()) {
-            connection.wantsToWrite(this);
+            connection.scheduleWrite(this);
         }
         unsent.add(bytes);
     }
@@ -92,18 +91,19 @@ final class LoadStream {
         return !unsent.isEmpty();
     }
 
-    /** Whether the server has been sent the end of this side of the stream. */
+    /** Whether this client has written its last frame, with END_STREAM. */
     boolean isHalfClosed() {
-        return isFinished && unsent.isEmpty();
+        return isHalfCloseRequested && unsent.isEmpty();
     }
 
     /** Writes at most {@code allowed} bytes of the messages, and returns how many. */
     long write(LoadFrameWriter frames, long allowed) {
         long written = 0;
         for (ByteBuffer next = unsent.peek(); next != null; next = unsent.peek()) {
-            int fitting = Math.min(next.remaining(), Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE);
-            int length = Math.clamp(allowed - written, 0, fitting);
+            int frameBytesMax = Math.min(next.remaining(), Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE);
+            int length = Math.clamp(allowed - written, 0, frameBytesMax);
             if (length == next.remaining()) {
+                // Remove the message first, so that isHalfClosed() is true for the last frame.
                 unsent.remove();
             } else if (length == 0) {
                 break;
@@ -111,7 +111,7 @@ final class LoadStream {
             frames.data(id, next, length, isHalfClosed());
             written += length;
         }
-        credit -= written;
+        sendWindowDelta -= written;
         return written;
     }
 }

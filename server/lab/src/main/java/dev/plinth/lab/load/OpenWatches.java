@@ -22,7 +22,7 @@ public final class OpenWatches implements AutoCloseable {
                     .setCreateRequest(
                             WatchCreateRequest.newBuilder().setKey(FirstWrites.PUT.getKey()))
                     .build();
-    private static final Duration LIMIT = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final LoopThread loop = new LoopThread();
 
@@ -31,13 +31,13 @@ public final class OpenWatches implements AutoCloseable {
      * watched key into each store. Returns the number of stores in which every watch has got that
      * event. The connections stay open.
      */
-    public int servedStores(List<String> endpoints, int connectionsPerStore)
+    public int openAndCountServedStores(List<String> endpoints, int connectionsPerStore)
             throws IOException, InterruptedException {
         List<List<Watch>> stores = new ArrayList<>();
         // The connections for the puts are opened first, because the watches may use up the
         // member's limit of connections.
         try (FirstWrites writes = new FirstWrites()) {
-            var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
+            var _ = writes.putAndAwaitAll(endpoints, System.nanoTime(), TIMEOUT);
             for (String endpoint : endpoints) {
                 List<Watch> watches = new ArrayList<>();
                 while (watches.size() < connectionsPerStore) {
@@ -46,11 +46,11 @@ public final class OpenWatches implements AutoCloseable {
                 var _ = awaitAllTrue(watches.stream().map(watch -> watch.created).toList());
                 stores.add(watches);
             }
-            var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
+            var _ = writes.putAndAwaitAll(endpoints, System.nanoTime(), TIMEOUT);
         }
         int served = 0;
         for (List<Watch> watches : stores) {
-            served += awaitAllTrue(watches.stream().map(watch -> watch.event).toList()) ? 1 : 0;
+            served += awaitAllTrue(watches.stream().map(watch -> watch.gotEvent).toList()) ? 1 : 0;
         }
         return served;
     }
@@ -59,7 +59,7 @@ public final class OpenWatches implements AutoCloseable {
         Watch watch = new Watch();
         LoadConnection connection = loop.open(endpoint);
         connection
-                .thread()
+                .eventLoop()
                 .execute(() ->
                         new LoadStream(connection, WatchGrpc.getWatchMethod(), watch).send(WATCH));
         return watch;
@@ -68,28 +68,28 @@ public final class OpenWatches implements AutoCloseable {
     /** Waits for all results. A result that does not come in time counts as false. */
     private static boolean awaitAllTrue(List<CompletableFuture<Boolean>> results) {
         for (CompletableFuture<Boolean> result : results) {
-            var _ = result.completeOnTimeout(false, LIMIT.toSeconds(), TimeUnit.SECONDS);
+            var _ = result.completeOnTimeout(false, TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
         return results.stream().filter(CompletableFuture::join).count() == results.size();
     }
 
     private static final class Watch implements LoadStream.Listener {
         final CompletableFuture<Boolean> created = new CompletableFuture<>();
-        final CompletableFuture<Boolean> event = new CompletableFuture<>();
+        final CompletableFuture<Boolean> gotEvent = new CompletableFuture<>();
 
         @Override
-        public void data(ByteBuf bytes) {
+        public void onData(ByteBuf bytes) {
             // Each response is small enough for one frame. The first confirms the watch, and the
             // next is an event.
             if (!created.complete(true)) {
-                event.complete(true);
+                gotEvent.complete(true);
             }
         }
 
         @Override
-        public void ended(Status status) {
+        public void onEnd(Status status) {
             created.complete(false);
-            event.complete(false);
+            gotEvent.complete(false);
         }
     }
 

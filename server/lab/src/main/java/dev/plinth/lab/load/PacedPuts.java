@@ -31,7 +31,7 @@ public final class PacedPuts implements AutoCloseable {
     /** The size of the values in all measurements. */
     public static final int VALUE_BYTES = 256;
 
-    private static final long LIMIT_MINUTES = 5;
+    private static final long TIMEOUT_MINUTES = 5;
     private static final int KEYS = 1000;
 
     private final LoopThread loop = new LoopThread();
@@ -45,20 +45,20 @@ public final class PacedPuts implements AutoCloseable {
     /** The puts that were due in some span of time. */
     private static final class Phase {
         final Latencies latencies = new Latencies();
-        final CompletableFuture<Latencies> complete = new CompletableFuture<>();
-        long pending;
+        final CompletableFuture<Latencies> result = new CompletableFuture<>();
+        long pendingPuts;
         boolean hasEnded;
 
         void completeIfDone() {
-            if (hasEnded && pending == 0) {
-                complete.complete(latencies);
+            if (hasEnded && pendingPuts == 0) {
+                result.complete(latencies);
             }
         }
     }
 
     /** Starts at once to put this value into a thousand keys, in turn. */
     public PacedPuts(String endpoint, int perSecond, ByteString value) {
-        this(endpoint, perSecond, inTurn(value));
+        this(endpoint, perSecond, roundRobinPuts(value));
     }
 
     /** Starts at once to send these requests, which are numbered from 0. */
@@ -75,15 +75,15 @@ public final class PacedPuts implements AutoCloseable {
 
         this.connections = endpoints.stream().map(loop::open).toList();
         this.run =
-                LoadRun.open(
+                LoadRun.startOpenLoop(
                         new SystemClock(),
-                        connections.getFirst().thread(),
+                        connections.getFirst().eventLoop(),
                         perSecond,
                         LoadRun.ENDLESS,
                         this::put);
     }
 
-    private static LongFunction<PutRequest> inTurn(ByteString value) {
+    private static LongFunction<PutRequest> roundRobinPuts(ByteString value) {
         List<PutRequest> all = new ArrayList<>();
         for (int i = 0; i < KEYS; i++) {
             ByteString key = ByteString.copyFromUtf8(String.format(Locale.ROOT, "paced/%04d", i));
@@ -92,31 +92,31 @@ public final class PacedPuts implements AutoCloseable {
         return number -> all.get((int) (number % KEYS));
     }
 
-    private void put(long number, long due) {
-        phase.pending++;
+    private void put(long number, long dueNanos) {
+        phase.pendingPuts++;
         int stores = connections.size();
         connections
                 .get((int) (number % stores))
                 .call(
                         KVGrpc.getPutMethod(),
                         requests.apply(number / stores),
-                        new Response(due, phase));
+                        new PutListener(dueNanos, phase));
     }
 
-    private record Response(long due, Phase phase) implements LoadStream.Listener {
+    private record PutListener(long dueNanos, Phase phase) implements LoadStream.Listener {
         @Override
-        public void data(ByteBuf bytes) {
+        public void onData(ByteBuf bytes) {
             // Only the status matters.
         }
 
         @Override
-        public void ended(Status status) {
+        public void onEnd(Status status) {
             if (status.isOk()) {
-                phase.latencies.record(due, System.nanoTime());
+                phase.latencies.record(dueNanos, System.nanoTime());
             } else {
-                phase.latencies.failed(LoadHeaderCodec.text(status));
+                phase.latencies.recordFailure(LoadHeaderCodec.text(status));
             }
-            phase.pending--;
+            phase.pendingPuts--;
             phase.completeIfDone();
         }
     }
@@ -130,12 +130,12 @@ public final class PacedPuts implements AutoCloseable {
         Thread.sleep(settle);
         startPhase();
         Thread.sleep(length);
-        return nextPhase();
+        return finishPhase();
     }
 
     /** Starts a phase, and forgets the puts before it. */
     public void startPhase() {
-        var _ = endPhase();
+        var _ = swapPhase();
     }
 
     /**
@@ -144,15 +144,15 @@ public final class PacedPuts implements AutoCloseable {
      *
      * @throws IOException if a put has no response after five minutes
      */
-    public Latencies nextPhase() throws IOException, InterruptedException {
+    public Latencies finishPhase() throws IOException, InterruptedException {
         try {
-            return endPhase().complete.get(LIMIT_MINUTES, TimeUnit.MINUTES);
+            return swapPhase().result.get(TIMEOUT_MINUTES, TimeUnit.MINUTES);
         } catch (ExecutionException | TimeoutException e) {
             throw new IOException("a put got no response", e);
         }
     }
 
-    private Phase endPhase() {
+    private Phase swapPhase() {
         return loop.group()
                 .submit(() -> {
                     Phase ended = phase;

@@ -12,70 +12,70 @@ import java.io.IOException;
  * as the server, and the benchmark would measure the client.
  */
 final class WatchEventCounter implements LoadStream.Listener {
-    /** Receives the counts of each frame. */
-    interface Tally {
+    /** Receives the counts of each HTTP/2 frame. */
+    interface Sink {
         /** Reports new confirmations of watches and new events. */
-        void add(int created, int events);
+        void add(int createdWatches, int events);
 
         /** The stream or one of its watches ended. */
         void failed(String reason);
     }
 
-    private final Tally tally;
+    private final Sink sink;
 
     // A frame may end anywhere, so the position in the current message is kept here.
-    private int prefixBytes;
+    private int prefixBytesRead;
     private int messageLength;
-    private long messageLeft;
+    private long messageBytesLeft;
     private long varint;
     private int shift;
-    private long toSkip;
+    private long bytesToSkip;
 
     /** The tag of the field whose value or length comes next; 0 if a tag comes next. */
     private int tag;
 
-    private int created;
+    private int createdWatches;
     private int events;
 
-    WatchEventCounter(Tally tally) {
-        this.tally = tally;
+    WatchEventCounter(Sink sink) {
+        this.sink = sink;
     }
 
     @Override
-    public void data(ByteBuf bytes) throws IOException {
-        created = 0;
+    public void onData(ByteBuf bytes) throws IOException {
+        createdWatches = 0;
         events = 0;
         while (bytes.isReadable()) {
-            if (toSkip > 0) {
-                int count = (int) Math.min(toSkip, bytes.readableBytes());
+            if (bytesToSkip > 0) {
+                int count = (int) Math.min(bytesToSkip, bytes.readableBytes());
                 bytes.skipBytes(count);
-                toSkip -= count;
-            } else if (messageLeft == 0) {
-                prefixByte(bytes.readByte());
+                bytesToSkip -= count;
+            } else if (messageBytesLeft == 0) {
+                readPrefixByte(bytes.readByte());
             } else {
-                messageLeft--;
-                varintByte(bytes.readByte());
+                messageBytesLeft--;
+                readVarintByte(bytes.readByte());
             }
         }
-        tally.add(created, events);
+        sink.add(createdWatches, events);
     }
 
     @Override
-    public void ended(Status status) {
-        tally.failed("a stream ended with " + LoadHeaderCodec.text(status));
+    public void onEnd(Status status) {
+        sink.failed("a stream ended with " + LoadHeaderCodec.text(status));
     }
 
-    private void prefixByte(byte next) {
-        // The prefix is a flag byte and four bytes of length. Those four shift the flag and the
-        // previous length out of the int.
+    private void readPrefixByte(byte next) {
+        // The prefix is a flag byte and four bytes of length. messageLength needs no reset: an int
+        // keeps only the last four bytes that were shifted in.
         messageLength = (messageLength << Byte.SIZE) | Byte.toUnsignedInt(next);
-        if (++prefixBytes == LoadStream.PREFIX_BYTES) {
-            prefixBytes = 0;
-            messageLeft = Integer.toUnsignedLong(messageLength);
+        if (++prefixBytesRead == LoadStream.PREFIX_BYTES) {
+            prefixBytesRead = 0;
+            messageBytesLeft = Integer.toUnsignedLong(messageLength);
         }
     }
 
-    private void varintByte(byte next) throws IOException {
+    private void readVarintByte(byte next) throws IOException {
         varint |= (next & 0x7fL) << shift;
         shift += 7;
         if (next < 0) {
@@ -85,29 +85,29 @@ final class WatchEventCounter implements LoadStream.Listener {
         if (tag == 0) {
             tag = (int) varint;
         } else {
-            field(varint);
+            onField(varint);
             tag = 0;
         }
         varint = 0;
         shift = 0;
     }
 
-    private void field(long valueOrLength) throws IOException {
+    private void onField(long valueOrLength) throws IOException {
         int number = WireFormat.getTagFieldNumber(tag);
         int type = WireFormat.getTagWireType(tag);
         if (type == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
-            if (valueOrLength < 0 || valueOrLength > messageLeft) {
+            if (valueOrLength < 0 || valueOrLength > messageBytesLeft) {
                 throw new IOException("a field of a watch response is longer than the response");
             }
-            toSkip = valueOrLength;
-            messageLeft -= valueOrLength;
+            bytesToSkip = valueOrLength;
+            messageBytesLeft -= valueOrLength;
             events += number == WatchResponse.EVENTS_FIELD_NUMBER ? 1 : 0;
         } else if (type != WireFormat.WIRETYPE_VARINT) {
             throw new IOException("a watch response has a field of wire type " + type);
         } else if (valueOrLength != 0 && number == WatchResponse.CREATED_FIELD_NUMBER) {
-            created++;
+            createdWatches++;
         } else if (valueOrLength != 0 && number == WatchResponse.CANCELED_FIELD_NUMBER) {
-            tally.failed("the server canceled a watch");
+            sink.failed("the server canceled a watch");
         }
     }
 }

@@ -21,17 +21,20 @@ import java.util.function.IntFunction;
  * counts the events.
  */
 public final class WatchFanOut implements AutoCloseable {
-    private static final int LIMIT_SECONDS = 120;
+    private static final int TIMEOUT_SECONDS = 120;
 
     private final LoopThread loop = new LoopThread();
-    private final ClosedLoop puts;
+    private final ClosedLoop putClients;
     private final ByteString firstKey;
     private final Counts counts = new Counts();
 
-    /** Confirmations and events since the start. Only the event loop changes them. */
-    private static final class Counts implements WatchEventCounter.Tally {
+    /**
+     * Counts the created watches and the events since the start. Only the event loop changes the
+     * counts.
+     */
+    private static final class Counts implements WatchEventCounter.Sink {
         private final CompletableFuture<Void> failure = new CompletableFuture<>();
-        private CompletableFuture<Void> reached = new CompletableFuture<>();
+        private CompletableFuture<Void> expectedCountsReached = new CompletableFuture<>();
         private long created;
         private long events;
         private long expectedCreated;
@@ -42,7 +45,7 @@ public final class WatchFanOut implements AutoCloseable {
             created += moreCreated;
             events += moreEvents;
             if (created >= expectedCreated && events >= expectedEvents) {
-                reached.complete(null);
+                expectedCountsReached.complete(null);
             }
         }
 
@@ -55,7 +58,7 @@ public final class WatchFanOut implements AutoCloseable {
         void expect(int moreCreated, long moreEvents, CompletableFuture<Void> signal) {
             expectedCreated += moreCreated;
             expectedEvents += moreEvents;
-            reached = signal;
+            expectedCountsReached = signal;
             // The counts may have been reached already.
             add(0, 0);
         }
@@ -99,12 +102,12 @@ public final class WatchFanOut implements AutoCloseable {
             int connections)
             throws IOException, InterruptedException {
         firstKey = watch.apply(0).getKey();
-        puts = new ClosedLoop(loop, endpoint, connections);
+        putClients = new ClosedLoop(loop, endpoint, connections);
         List<LoadConnection> opened = new ArrayList<>();
         for (int i = 0; i < connections; i++) {
             opened.add(loop.open(endpoint));
         }
-        loop.group().execute(() -> create(watch, watchers, streams, opened));
+        loop.group().execute(() -> createWatches(watch, watchers, streams, opened));
         try {
             await(watchers, /* moreEvents= */ 0);
         } catch (IOException | InterruptedException e) {
@@ -113,7 +116,7 @@ public final class WatchFanOut implements AutoCloseable {
         }
     }
 
-    private void create(
+    private void createWatches(
             IntFunction<WatchCreateRequest> watch,
             int watchers,
             int streams,
@@ -138,12 +141,14 @@ public final class WatchFanOut implements AutoCloseable {
      * @param watchers how many of the watchers watch that key
      * @return nanoseconds from the first put to the last event
      */
-    public long run(int count, ByteString value, long watchers)
+    public long putAndAwaitEvents(int count, ByteString value, long watchers)
             throws IOException, InterruptedException {
         PutRequest put = PutRequest.newBuilder().setKey(firstKey).setValue(value).build();
         long start = System.nanoTime();
         if (count > 0) {
-            puts.run(KVGrpc.getPutMethod(), _ -> put, /* clients= */ 1, count).requireNoFailure();
+            putClients
+                    .run(KVGrpc.getPutMethod(), _ -> put, /* clients= */ 1, count)
+                    .requireNoFailure();
         }
         awaitEvents(count * watchers);
         return System.nanoTime() - start;
@@ -152,8 +157,8 @@ public final class WatchFanOut implements AutoCloseable {
     /** Puts each key once, and waits for one event per key. */
     public void putEachKey(Workload.Requests keys, int clients)
             throws IOException, InterruptedException {
-        puts.run(Workload.PUT, keys, clients, keys.keySpace()).requireNoFailure();
-        awaitEvents(keys.keySpace());
+        putClients.run(Workload.PUT, keys, clients, keys.keyCount()).requireNoFailure();
+        awaitEvents(keys.keyCount());
     }
 
     /** Waits for {@code count} events in addition to those that earlier calls have waited for. */
@@ -165,7 +170,7 @@ public final class WatchFanOut implements AutoCloseable {
         CompletableFuture<Void> reached = new CompletableFuture<>();
         loop.group().execute(() -> counts.expect(moreCreated, moreEvents, reached));
         try {
-            CompletableFuture.anyOf(reached, counts.failure).get(LIMIT_SECONDS, TimeUnit.SECONDS);
+            CompletableFuture.anyOf(reached, counts.failure).get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException e) {
             throw new IOException(counts.text() + ": " + e.getMessage(), e);
         } catch (TimeoutException e) {
@@ -175,6 +180,6 @@ public final class WatchFanOut implements AutoCloseable {
 
     @Override
     public void close() {
-        puts.close();
+        putClients.close();
     }
 }

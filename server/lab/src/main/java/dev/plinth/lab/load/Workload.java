@@ -17,7 +17,7 @@ import java.util.Random;
 
 /**
  * The kinds of calls that the clients of a {@link ClosedLoop} make over and over. {@code bench
- * compare --workload} names them. Keys are spread over a fixed space; all values are the same.
+ * compare --workload} names them. The calls use a fixed set of keys; all values are the same.
  */
 public enum Workload {
     PUT,
@@ -59,7 +59,7 @@ public enum Workload {
         };
     }
 
-    public boolean reads() {
+    public boolean isRead() {
         return switch (this) {
             case PUT, TXN, TXN_10, LEASE_KEEP_ALIVE -> false;
             case GET, GET_SERIALIZABLE, RANGE_100 -> true;
@@ -67,36 +67,36 @@ public enum Workload {
     }
 
     /**
-     * Creates requests for a key space. Each call builds its own request, as a real client does.
+     * Creates requests for a fixed set of keys. Each call builds its own request, as a real client
+     * does.
      *
-     * @param keySpace the number of keys
-     * @param step a request's number times this step, modulo the key space, gives the digits of its
-     *     key; 1 for ascending keys
+     * @param step sets the order of the keys: request {@code n} uses the key {@code n * step %
+     *     keyCount}; 1 for ascending keys
      */
-    public record Requests(int keySpace, ByteString value, long step) {
+    public record Requests(int keyCount, ByteString value, long step) {
         /**
-         * A prime larger than any key space, so its multiples visit every key once before they
+         * A prime larger than any key count, so its multiples visit every key once before they
          * repeat.
          */
-        private static final long STEP = 2_654_435_761L;
+        private static final long SCATTER_STEP = 2_654_435_761L;
 
         private static final ByteString PREFIX = ByteString.copyFromUtf8("bench/");
         private static final ByteString PREFIX_END = ByteString.copyFromUtf8("bench0");
         private static final int DIGITS_MIN = 8;
 
         /**
-         * Requests for {@code keySpace} keys, in a scattered order, with a random value that does
+         * Requests for {@code keyCount} keys, in a scattered order, with a random value that does
          * not compress.
          */
-        public static Requests of(int keySpace, int valueBytes) {
+        public static Requests of(int keyCount, int valueBytes) {
             byte[] value = new byte[valueBytes];
             new Random(1).nextBytes(value);
-            return new Requests(keySpace, ByteString.copyFrom(value), STEP);
+            return new Requests(keyCount, ByteString.copyFrom(value), SCATTER_STEP);
         }
 
         /** Returns requests for the same keys in ascending instead of scattered order. */
         public Requests inKeyOrder() {
-            return new Requests(keySpace, value, /* step= */ 1);
+            return new Requests(keyCount, value, /* step= */ 1);
         }
 
         public PutRequest put(long number) {
@@ -149,10 +149,13 @@ public enum Workload {
                     .build();
         }
 
-        /** The key for a number. Numbers from 0 up to the key space give different keys. */
+        /**
+         * Returns {@code bench/} and at least eight digits. All numbers below {@code keyCount} give
+         * different keys.
+         */
         public ByteString key(long number) {
             // String.format would cost as much as the rest of a call.
-            String digits = Long.toString(number % keySpace * step % keySpace);
+            String digits = Long.toString(number % keyCount * step % keyCount);
             byte[] key = new byte[PREFIX.size() + Math.max(DIGITS_MIN, digits.length())];
             PREFIX.copyTo(key, 0);
             for (int at = key.length - 1, i = digits.length() - 1; at >= PREFIX.size(); at--, i--) {

@@ -11,7 +11,7 @@ import dev.plinth.lab.compare.PeerFlags;
 import dev.plinth.lab.compare.PeerMeasurement;
 import dev.plinth.lab.compare.PeerProcess;
 import dev.plinth.lab.conditions.Conditions;
-import dev.plinth.lab.restarts.SteadyLoad.Calls;
+import dev.plinth.lab.restarts.SteadyLoad.CallStats;
 import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.lab.tables.Rounds;
@@ -26,7 +26,8 @@ import java.util.Map;
 
 /**
  * {@code bench restarts}: compares what clients notice when the members of a cluster restart one by
- * one, by a take-over or after SIGTERM.
+ * one, by a take-over or after SIGTERM. In a <em>take-over</em>, a new process warms up and then
+ * gets the old one's listening sockets. A <em>peer</em> is one of the compared servers.
  */
 public final class RestartsCommand extends PeerMeasurement {
     private static final int MEMBERS_MAX = 9;
@@ -37,14 +38,13 @@ public final class RestartsCommand extends PeerMeasurement {
      */
     private static final Duration LEAD_TIME = Duration.ofSeconds(2);
 
-    /** The ways to restart a member. */
-    private enum Way {
+    private enum RestartMethod {
         TAKE_OVER,
         SIGTERM
     }
 
     /** One run of one server. */
-    private record Run(Calls undisturbed, Calls sigterm, Calls takeOver) {
+    private record Run(CallStats undisturbed, CallStats sigterm, CallStats takeOver) {
         static final List<Figure<Run>> FIGURES =
                 List.of(
                         new Figure<>("undisturbed: p99, ms", r -> r.undisturbed.p99Millis()),
@@ -66,19 +66,19 @@ public final class RestartsCommand extends PeerMeasurement {
                         new Figure<>("take-over: measured for, s", r -> r.takeOver.seconds()));
 
         /** The calls during the take-over; {@code other} if no take-over was measured. */
-        private Calls takeOverOr(Calls other) {
-            return takeOver.equals(Calls.NONE) ? other : takeOver;
+        private CallStats takeOverOr(CallStats other) {
+            return takeOver.equals(CallStats.NONE) ? other : takeOver;
         }
     }
 
     private final Conditions conditions;
     private final PeerFlags peerFlags;
     private final GoLoad load;
-    private final List<Integer> sizes;
-    private final List<Way> ways;
+    private final List<Integer> clusterSizes;
+    private final List<RestartMethod> restartMethods;
     private final int runs;
     private final Duration warmUp;
-    private final Duration undisturbed;
+    private final Duration undisturbedTime;
     private final Duration pause;
 
     private RestartsCommand(Console console, ParsedFlags flags) throws CommandFailure {
@@ -88,17 +88,17 @@ public final class RestartsCommand extends PeerMeasurement {
         peerFlags.raiseQuota();
         peerFlags.useKubeadmSnapshotCount();
         load = GoLoad.of(flags, flags.count("val-size", /* min= */ 0));
-        sizes = flags.counts("members", /* min= */ 1, MEMBERS_MAX);
-        ways = flags.choices("by", Way.values(), PeerMeasurement::word);
+        clusterSizes = flags.counts("members", /* min= */ 1, MEMBERS_MAX);
+        restartMethods = flags.choices("by", RestartMethod.values(), PeerMeasurement::flagValue);
         runs = flags.count("runs", /* min= */ 1);
         warmUp = Duration.ofSeconds(flags.count("warm-up-seconds", /* min= */ 0));
-        undisturbed = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
+        undisturbedTime = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
         pause = Duration.ofSeconds(flags.count("pause-seconds", /* min= */ 0));
     }
 
     public static Command command(Console console) {
         Command command =
-                withPeers(
+                commandWithPeerFlags(
                                 "restarts",
                                 "Compares what clients notice when the members restart one by one",
                                 """
@@ -112,7 +112,7 @@ public final class RestartsCommand extends PeerMeasurement {
                                 Each run starts new processes with 10,000 values, for one server at a time and in alternating
                                 order. The last table of each size has the median and range of the runs and of their ratios.
                                 """)
-                        .flags(Conditions.flags(/* isSecure= */ true))
+                        .flags(Conditions.flags(/* isTlsDefault= */ true))
                         .flags(
                                 GoLoad.PROGRAM,
                                 Flag.counts("members", "3,1", "Sizes of the clusters"),
@@ -128,23 +128,23 @@ public final class RestartsCommand extends PeerMeasurement {
                                         "pause-seconds",
                                         10,
                                         "Wait after each restart by SIGTERM, and after the last take-over"));
-        return runs(command, console, RestartsCommand::new);
+        return withMeasurement(command, console, RestartsCommand::new);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        for (int members : sizes) {
+        for (int members : clusterSizes) {
             String title =
                     "restarts, %s, values of %s bytes, %s%s, "
                             .formatted(
                                     SteadyLoad.TITLE,
                                     load.valueBytes(),
                                     membersText(members),
-                                    conditions.title());
+                                    conditions.titleSuffix());
             List<ComparisonTable<Run>> tables = new ArrayList<>();
             for (int number = 1; number <= runs; number++) {
-                String which = "run " + number + " of " + runs;
-                tables.add(print(title + which, Run.FIGURES, runAll(members, number)));
+                String runLabel = "run " + number + " of " + runs;
+                tables.add(print(title + runLabel, Run.FIGURES, measureAllPeers(members, number)));
             }
             if (runs > 1) {
                 print(new RunsTable<>(title + runs + " runs", tables).text());
@@ -152,57 +152,62 @@ public final class RestartsCommand extends PeerMeasurement {
         }
     }
 
-    private Map<String, List<Run>> runAll(int members, int number)
+    private Map<String, List<Run>> measureAllPeers(int members, int runNumber)
             throws IOException, InterruptedException {
         Map<String, List<Run>> results = new LinkedHashMap<>();
         // Fix the order of the columns first, because the order of the measurements alternates.
         peerFlags.names().forEach(name -> results.put(name, List.of()));
-        for (String name : Rounds.orderOfRun(peerFlags.names(), number)) {
-            results.put(name, List.of(runOne(name, members)));
+        for (String name : Rounds.orderOfRun(peerFlags.names(), runNumber)) {
+            results.put(name, List.of(measurePeer(name, members)));
         }
         return results;
     }
 
-    private Run runOne(String name, int members) throws IOException, InterruptedException {
+    private Run measurePeer(String name, int members) throws IOException, InterruptedException {
         boolean takesOver =
-                ways.contains(Way.TAKE_OVER)
-                        && MemberProgram.of(name, MemberProgram.words(peerFlags.command(name)))
-                                .has("--take-over");
+                restartMethods.contains(RestartMethod.TAKE_OVER)
+                        && MemberProgram.of(
+                                        name, MemberProgram.splitCommand(peerFlags.command(name)))
+                                .hasFlag("--take-over");
         progress(name + " starts");
-        try (PeerFlags.Running running = peerFlags.startAlone(name, members)) {
-            PeerCluster peer = running.only();
+        try (PeerFlags.RunningPeers running = peerFlags.startAlone(name, members)) {
+            PeerCluster peer = running.onlyPeer();
             load.fill(peer);
             SteadyLoad steady = new SteadyLoad(load, peer);
             if (warmUp.isPositive()) {
                 progress(name + " warms up");
-                var _ = steady.during(() -> runFor(warmUp));
+                var _ = steady.measureDuring(() -> sleep(warmUp));
             }
             progress(name + " is undisturbed");
-            Calls calm = steady.during(() -> runFor(undisturbed));
+            CallStats undisturbed = steady.measureDuring(() -> sleep(undisturbedTime));
             // The take-over comes before SIGTERM, because only a take-over leaves the members warm.
-            Calls takeOver =
-                    takesOver ? steady.during(() -> roll(peer, Way.TAKE_OVER)) : Calls.NONE;
-            Calls sigterm =
-                    ways.contains(Way.SIGTERM)
-                            ? steady.during(() -> roll(peer, Way.SIGTERM))
-                            : Calls.NONE;
-            return new Run(calm, sigterm, takeOver);
+            CallStats takeOver =
+                    takesOver
+                            ? steady.measureDuring(
+                                    () -> rollingRestart(peer, RestartMethod.TAKE_OVER))
+                            : CallStats.NONE;
+            CallStats sigterm =
+                    restartMethods.contains(RestartMethod.SIGTERM)
+                            ? steady.measureDuring(
+                                    () -> rollingRestart(peer, RestartMethod.SIGTERM))
+                            : CallStats.NONE;
+            return new Run(undisturbed, sigterm, takeOver);
         }
     }
 
-    /** Restarts all members, one after the other. */
-    private void roll(PeerCluster peer, Way way) throws IOException, InterruptedException {
-        runFor(LEAD_TIME);
+    private void rollingRestart(PeerCluster peer, RestartMethod method)
+            throws IOException, InterruptedException {
+        sleep(LEAD_TIME);
         for (PeerProcess member : peer.members()) {
-            progress(word(way) + ": " + member.memberName());
-            switch (way) {
+            progress(flagValue(method) + ": " + member.memberName());
+            switch (method) {
                 case TAKE_OVER -> member.takeOver();
                 case SIGTERM -> member.restartUntimed();
             }
-            // Take-overs need no pause between them: the next process warms up first, and meanwhile
-            // the load measures the effects of this one.
-            if (way == Way.SIGTERM || member.equals(peer.members().getLast())) {
-                runFor(pause);
+            // Take-overs need no pause between them. The next member's new process has to warm up
+            // first, which leaves time to measure the effects of this take-over.
+            if (method == RestartMethod.SIGTERM || member.equals(peer.members().getLast())) {
+                sleep(pause);
             }
         }
     }

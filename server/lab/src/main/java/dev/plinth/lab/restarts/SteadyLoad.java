@@ -10,7 +10,7 @@ import java.nio.charset.StandardCharsets;
  * The load of {@code bench restarts}: etcd's Go client makes updates at a fixed rate, and goes on
  * whatever happens to the members.
  */
-record SteadyLoad(GoLoad program, PeerCluster peer) {
+record SteadyLoad(GoLoad goLoad, PeerCluster cluster) {
     static final String TITLE = "300 updates/s, 3 watchers";
 
     private static final String FLAGS = "-work update -clients 64 -rate 300 -watchers 3 -steady";
@@ -21,35 +21,35 @@ record SteadyLoad(GoLoad program, PeerCluster peer) {
      * @param failed the number of failed calls
      * @param seconds the length of the period
      */
-    record Calls(double p99Millis, double longestMillis, double failed, double seconds) {
+    record CallStats(double p99Millis, double longestMillis, double failed, double seconds) {
         /** Stands for a period that was not measured. */
-        static final Calls NONE = new Calls(Double.NaN, Double.NaN, Double.NaN, Double.NaN);
+        static final CallStats NONE = new CallStats(Double.NaN, Double.NaN, Double.NaN, Double.NaN);
     }
 
     /** What the benchmark does while the load runs. */
     @FunctionalInterface
-    interface Period {
-        void pass() throws IOException, InterruptedException;
+    interface Activity {
+        void run() throws IOException, InterruptedException;
     }
 
-    /** Makes calls until the period has passed, with new connections. */
-    Calls during(Period period) throws IOException, InterruptedException {
-        Process process = program.start(peer, FLAGS);
+    /** Opens new connections, and makes calls until the activity returns. */
+    CallStats measureDuring(Activity activity) throws IOException, InterruptedException {
+        Process process = goLoad.start(cluster, FLAGS);
         try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
             if (!GoLoad.STARTED.equals(output.readLine())) {
                 throw new IOException(
-                        program.program()
+                        goLoad.program()
                                 + " did not start. If it does not know -steady, build it again");
             }
-            period.pass();
+            activity.run();
             // The end of its input stops go-load. It then prints the number of calls, the seconds,
             // the p50, the p99, the p99.9, the longest call, and the number of failed calls.
             process.getOutputStream().close();
             String[] numbers = String.join(" ", output.lines().toList()).split(" ");
             if (process.waitFor() != 0 || numbers.length != 7) {
-                throw new IOException("%s %s has failed".formatted(program.program(), FLAGS));
+                throw new IOException("%s %s has failed".formatted(goLoad.program(), FLAGS));
             }
-            return new Calls(
+            return new CallStats(
                     Double.parseDouble(numbers[3]),
                     Double.parseDouble(numbers[5]),
                     Double.parseDouble(numbers[6]),

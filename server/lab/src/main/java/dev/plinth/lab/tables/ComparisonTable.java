@@ -24,12 +24,11 @@ public record ComparisonTable<T>(
      * A line of the table.
      *
      * @param <T> the results of one round
-     * @param of takes the figure from those results; NaN values are left out
-     * @param isRate true if higher values are better
+     * @param extractor takes the figure from those results; NaN values are left out
      */
-    public record Figure<T>(String name, ToDoubleFunction<T> of, boolean isRate) {
-        public Figure(String name, ToDoubleFunction<T> of) {
-            this(name, of, /* isRate= */ false);
+    public record Figure<T>(String name, ToDoubleFunction<T> extractor, boolean isHigherBetter) {
+        public Figure(String name, ToDoubleFunction<T> extractor) {
+            this(name, extractor, /* isHigherBetter= */ false);
         }
     }
 
@@ -43,7 +42,7 @@ public record ComparisonTable<T>(
     public record Cell(String median, String ratio) {}
 
     public String text() {
-        return text(
+        return layOut(
                 title,
                 rounds.keySet(),
                 figures,
@@ -54,7 +53,7 @@ public record ComparisonTable<T>(
     }
 
     /** Lays out a table with a line for each figure. */
-    static <T> String text(
+    static <T> String layOut(
             String title,
             Collection<String> columns,
             List<Figure<T>> figures,
@@ -83,14 +82,14 @@ public record ComparisonTable<T>(
             cells.add(
                     new Cell(
                             spread(figure, peer).text(),
-                            Double.isNaN(ratio) ? "" : "x" + Spread.ratio(ratio)));
+                            Double.isNaN(ratio) ? "" : "x" + Spread.formatRatio(ratio)));
         }
         return cells;
     }
 
     /** The median and range of a figure over all rounds of a peer. */
     Spread spread(Figure<T> figure, String peer) {
-        return Spread.of(rounds.getOrDefault(peer, List.of()), figure.of());
+        return Spread.of(rounds.getOrDefault(peer, List.of()), figure.extractor());
     }
 
     /** The ratio of a peer's median to that of the first peer; NaN if there is none. */
@@ -100,7 +99,7 @@ public record ComparisonTable<T>(
     }
 
     /** The ratio of the last peer to the first one; NaN if there is none. */
-    public double ratio(Figure<T> figure) {
+    public double lastToFirstRatio(Figure<T> figure) {
         return rounds.size() < 2 ? Double.NaN : ratio(figure, peers().getLast());
     }
 

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The flags that record the {@link Ratios} of a comparison, or check them against earlier ones. */
+/**
+ * Implements {@code --record} and {@code --against}. They save the {@link Ratios} between the
+ * results of two compared servers (<em>peers</em>), or check them against saved ones.
+ */
 public final class RatioFiles {
     public static final Flag RECORD =
             Flag.text(
@@ -25,14 +28,14 @@ public final class RatioFiles {
                     "File with the ratios of an earlier comparison, written by --record. Lists"
                             + " what is worse now by more than a quarter, and then exits with 1");
 
-    private final @Nullable Path record;
-    private final @Nullable Path against;
+    private final @Nullable Path outputFile;
+    private final @Nullable Path baselineFile;
 
     public RatioFiles(ParsedFlags flags) throws CommandFailure {
-        record = flags.path(RECORD.name());
-        against = flags.path(AGAINST.name());
-        if (against != null && !Files.isReadable(against)) {
-            throw new CommandFailure("--against: cannot read " + against);
+        outputFile = flags.path(RECORD.name());
+        baselineFile = flags.path(AGAINST.name());
+        if (baselineFile != null && !Files.isReadable(baselineFile)) {
+            throw new CommandFailure("--against: cannot read " + baselineFile);
         }
     }
 
@@ -42,12 +45,13 @@ public final class RatioFiles {
      *
      * @throws ToolFailure if a ratio has become worse
      */
-    public void process(Ratios ratios, Consumer<String> output) throws IOException, ToolFailure {
-        if (record != null) {
-            ratios.write(record);
+    public void recordAndCompare(Ratios ratios, Consumer<String> output)
+            throws IOException, ToolFailure {
+        if (outputFile != null) {
+            ratios.write(outputFile);
         }
-        if (against != null) {
-            List<String> worse = ratios.worseThan(against);
+        if (baselineFile != null) {
+            List<String> worse = ratios.worseThan(baselineFile);
             output.accept(
                     worse.isEmpty() ? "nothing is worse than before" : String.join("\n", worse));
             if (!worse.isEmpty()) {

@@ -12,8 +12,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * The ratios between two servers' results. Stored in a file, they show later what has become
- * slower. Ratios depend less on the machine than the results themselves.
+ * The ratios between two servers' benchmark results. They can be stored in a file, so that a later
+ * run can find regressions. Ratios depend less on the machine than the results themselves.
  *
  * <p>Each line of the file contains the load (the title of a table), the name of a figure and the
  * ratio, separated by tabs. Empty lines and lines that start with {@code #} are ignored.
@@ -29,9 +29,9 @@ public final class Ratios {
 
     private record Key(String load, String figure) {}
 
-    private record Ratio(double value, boolean isRate) {}
+    private record Ratio(double value, boolean isHigherBetter) {}
 
-    private final Map<Key, Ratio> all = new LinkedHashMap<>();
+    private final Map<Key, Ratio> ratios = new LinkedHashMap<>();
 
     public <T> void add(ComparisonTable<T> table) {
         add(new RunsTable<>(table.title(), List.of(table)));
@@ -41,9 +41,9 @@ public final class Ratios {
         for (Figure<T> figure : table.figures()) {
             double ratio = table.ratio(figure);
             if (!Double.isNaN(ratio)) {
-                all.put(
+                ratios.put(
                         new Key(withoutRounds(table.title()), figure.name()),
-                        new Ratio(ratio, figure.isRate()));
+                        new Ratio(ratio, figure.isHigherBetter()));
             }
         }
     }
@@ -58,7 +58,7 @@ public final class Ratios {
 
     void write(Path file) throws IOException {
         StringBuilder text = new StringBuilder();
-        all.forEach((key, ratio) ->
+        ratios.forEach((key, ratio) ->
                 text.append(
                         String.format(
                                 Locale.ROOT,
@@ -76,7 +76,7 @@ public final class Ratios {
      */
     List<String> worseThan(Path file) throws IOException {
         List<String> worse = new ArrayList<>();
-        boolean hasMeasuredLoad = false;
+        boolean hasMatchingLine = false;
         int lineNumber = 0;
         for (String line : Files.readString(file, StandardCharsets.UTF_8).lines().toList()) {
             lineNumber++;
@@ -90,13 +90,14 @@ public final class Ratios {
                         "%s:%s: expected a load, a figure and a ratio, separated by tabs: %s"
                                 .formatted(file, lineNumber, line));
             }
-            Ratio now = all.get(new Key(columns[0], columns[1]));
+            Ratio now = ratios.get(new Key(columns[0], columns[1]));
             if (now == null) {
                 continue;
             }
-            hasMeasuredLoad = true;
-            double loss = now.isRate() ? before / now.value() : now.value() / before;
-            if (loss > TOLERANCE) {
+            hasMatchingLine = true;
+            double regressionFactor =
+                    now.isHigherBetter() ? before / now.value() : now.value() / before;
+            if (regressionFactor > TOLERANCE) {
                 worse.add(
                         String.format(
                                 Locale.ROOT,
@@ -107,7 +108,7 @@ public final class Ratios {
                                 before));
             }
         }
-        if (!hasMeasuredLoad) {
+        if (!hasMatchingLine) {
             throw new IOException(
                     file + " has no ratios for these loads; --record writes the current ones");
         }

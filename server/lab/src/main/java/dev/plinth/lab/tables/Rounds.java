@@ -66,9 +66,9 @@ public final class Rounds {
     }
 
     /**
-     * The order of the servers in one of the separate runs of a {@link RunsTable}. It alternates,
-     * so that no server always comes first, or always runs while the disk is still busy with
-     * another's data.
+     * Returns the order in which a run measures the servers, for a {@link RunsTable}. The order
+     * alternates from run to run. Otherwise one server would always come first, and another would
+     * always find the disk still busy with the first one's data.
      *
      * @param run 1 for the first
      */

@@ -5,9 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Sums up separate runs of one comparison: the median and range of each peer's figures, and of the
- * ratios within each run. Other work on the machine distorts these ratios less than it would
- * distort a ratio of the medians of all runs.
+ * Summarizes separate runs of one comparison of servers (<em>peers</em>). It shows the median and
+ * range of each peer's figures, and of the ratios between the peers. Each ratio is computed within
+ * one run, so that a change of the machine's load between runs distorts it less.
  *
  * @param runs at least one; all have the same figures and peers
  */
@@ -20,7 +20,7 @@ public record RunsTable<T>(String title, List<ComparisonTable<T>> runs) {
         List<String> peers = runs.getFirst().peers();
         List<String> columns = new ArrayList<>(peers);
         peers.stream().skip(1).forEach(peer -> columns.add(peer + " / " + peers.getFirst()));
-        return ComparisonTable.text(title, columns, figures(), this::cells);
+        return ComparisonTable.layOut(title, columns, figures(), this::cells);
     }
 
     private List<String> cells(Figure<T> figure) {
@@ -37,6 +37,6 @@ public record RunsTable<T>(String title, List<ComparisonTable<T>> runs) {
 
     /** The median ratio of the last peer to the first one; NaN if there is none. */
     double ratio(Figure<T> figure) {
-        return Spread.of(runs, run -> run.ratio(figure)).median();
+        return Spread.of(runs, run -> run.lastToFirstRatio(figure)).median();
     }
 }

@@ -31,11 +31,11 @@ public record Spread(double[] sorted) {
     }
 
     String text() {
-        return text(/* prefix= */ "", Spread::number);
+        return text(/* prefix= */ "", Spread::formatNumber);
     }
 
     String textOfRatios() {
-        return text("x", Spread::ratio);
+        return text("x", Spread::formatRatio);
     }
 
     private String text(String prefix, DoubleFunction<String> format) {
@@ -52,12 +52,12 @@ public record Spread(double[] sorted) {
                                 format.apply(sorted[sorted.length - 1]));
     }
 
-    static String ratio(double value) {
+    static String formatRatio(double value) {
         return String.format(Locale.ROOT, "%.2f", value);
     }
 
     /** Formats a figure with at least three digits. */
-    public static String number(double value) {
+    public static String formatNumber(double value) {
         return value >= 1000
                 ? String.format(Locale.ROOT, "%,.0f", value)
                 : String.format(Locale.ROOT, value >= 10 ? "%.1f" : "%.3f", value);

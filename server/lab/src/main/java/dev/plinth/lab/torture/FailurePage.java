@@ -25,19 +25,16 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
 
     private static final int CALLS_DRAWN_MAX = 3_000;
 
-    /**
-     * How far a violation's timeline reaches back. It ends {@link #AFTER_NANOS} after the
-     * violation.
-     */
-    private static final long BEFORE_NANOS = 3_000_000_000L;
+    // A violation's timeline shows this much time before and after the violation.
+    private static final long SHOWN_BEFORE_NANOS = 3_000_000_000L;
 
-    private static final long AFTER_NANOS = 500_000_000L;
+    private static final long SHOWN_AFTER_NANOS = 500_000_000L;
 
     String html() {
         RoundPlan plan = result.plan();
         StringBuilder body = new StringBuilder();
         body.append("<p>Traffic: ")
-                .append(plan.trafficKind().word())
+                .append(plan.trafficKind().cliName())
                 .append("; ")
                 .append(HtmlPage.escape(plan.limits().toString()))
                 .append(".</p>\n<p>The same faults again: <code>")
@@ -49,13 +46,16 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
         appendTile(body, "faults", result.disturbances().size());
         body.append("</div>\n<h2>Faults</h2>\n");
         long end =
-                result.operations().stream().mapToLong(Operation::end).max().orElse(BEFORE_NANOS);
-        body.append(new TimelineChart(0, end).members(members, result.disturbances()).svg());
+                result.operations().stream()
+                        .mapToLong(Operation::end)
+                        .max()
+                        .orElse(SHOWN_BEFORE_NANOS);
+        body.append(new TimelineChart(0, end).addMemberRows(members, result.disturbances()).svg());
         appendFaults(body);
         appendAvailability(body);
         body.append("<h2>Violations</h2>\n");
         // Only the first violations are kept.
-        List<Violation> listed = result.violations().first();
+        List<Violation> listed = result.violations().kept();
         for (int i = 0; i < listed.size(); i++) {
             appendViolation(body, listed.get(i), i < VIOLATIONS_DRAWN_MAX);
         }
@@ -81,7 +81,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                             "<tr><td class=\"n\">%.3f s</td><td class=\"n\">%.3f s</td><td>%s</td></tr>%n",
                             each.begin() / 1e9,
                             each.end() / 1e9,
-                            HtmlPage.escape(each.what())));
+                            HtmlPage.escape(each.description())));
         }
         body.append("</table>\n");
     }
@@ -110,7 +110,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                 String.format(
                         Locale.ROOT,
                         "<h3>%.3f s: %s</h3>%n<p>%s</p>%n",
-                        violation.time() / 1e9,
+                        violation.timeNanos() / 1e9,
                         HtmlPage.escape(violation.promise()),
                         HtmlPage.escape(violation.text()).replace("\n", "<br>")));
         if (!violation.operations().isEmpty()) {
@@ -131,19 +131,19 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
     /** Draws the seconds around the violation, with the calls that ended closest to it. */
     private String timelineAround(Violation violation) {
         Set<Operation> marked = new HashSet<>(violation.operations());
-        long end = violation.time() + AFTER_NANOS;
-        long begin = Math.max(0, violation.time() - BEFORE_NANOS);
+        long end = violation.timeNanos() + SHOWN_AFTER_NANOS;
+        long begin = Math.max(0, violation.timeNanos() - SHOWN_BEFORE_NANOS);
         List<Operation> near =
                 result.operations().stream()
                         .filter(each -> each.end() >= begin && each.begin() <= end)
                         .sorted(
                                 Comparator.comparingLong(
-                                        each -> Math.abs(each.end() - violation.time())))
+                                        each -> Math.abs(each.end() - violation.timeNanos())))
                         .limit(CALLS_DRAWN_MAX)
                         .toList();
         return new TimelineChart(begin, end)
-                .members(members, result.disturbances())
-                .calls(near, marked)
+                .addMemberRows(members, result.disturbances())
+                .addClientRows(near, marked)
                 .svg();
     }
 }

@@ -17,8 +17,8 @@ final class MemoryCheck {
     private static final double MEBIBYTE = 1 << 20;
 
     /**
-     * The limit for the key index, which no flag limits. It is ample, because no kind of traffic
-     * has more than 3 MiB of keys.
+     * The size that this check allows for the key index. No flag of the member sets such a limit.
+     * It is ample, because no kind of traffic has more than 3 MiB of keys.
      */
     private static final double INDEX_BYTES_MAX = 64 * MEBIBYTE;
 
@@ -29,11 +29,12 @@ final class MemoryCheck {
     private static final double BUFFERED_BYTES_MAX = 16 * MEBIBYTE;
 
     /**
-     * How many times its memory budget a member may have charged. The parts of the budget overlap:
-     * large requests and large responses may each take all of it, the first bytes of waiting
-     * requests two thirds, and what waits for slow clients a quarter.
+     * The charged memory may be this many times the memory budget, because the limits for its uses
+     * add up to more than the budget: all of it for large requests, all of it for large responses,
+     * two thirds for the first bytes of waiting requests, and a quarter for data that waits for
+     * slow clients.
      */
-    private static final int BUDGETS_CHARGED_MAX = 3;
+    private static final int CHARGED_TO_BUDGET_RATIO_MAX = 3;
 
     /**
      * A limit must be exceeded in this many samples in a row. A member frees memory with some
@@ -46,9 +47,9 @@ final class MemoryCheck {
     private final Consumer<String> onExcess;
 
     /** For each metric, in how many samples in a row it has exceeded its limit. */
-    private final Map<String, Integer> excesses = new HashMap<>();
+    private final Map<String, Integer> consecutiveExcesses = new HashMap<>();
 
-    private final Set<String> reported = new HashSet<>();
+    private final Set<String> reportedMetrics = new HashSet<>();
     private double lastApplied;
 
     /**
@@ -93,7 +94,7 @@ final class MemoryCheck {
             checkLimit(
                     metrics,
                     "plinth_memory_charged_bytes",
-                    BUDGETS_CHARGED_MAX * budget,
+                    CHARGED_TO_BUDGET_RATIO_MAX * budget,
                     SAMPLES_IN_A_ROW);
         }
     }
@@ -105,8 +106,9 @@ final class MemoryCheck {
     private void checkLimit(Map<String, Double> metrics, String name, double limit, int inARow) {
         double held = value(metrics, name);
         if (held <= limit) {
-            excesses.remove(name);
-        } else if (excesses.merge(name, 1, Integer::sum) >= inARow && reported.add(name)) {
+            consecutiveExcesses.remove(name);
+        } else if (consecutiveExcesses.merge(name, 1, Integer::sum) >= inARow
+                && reportedMetrics.add(name)) {
             onExcess.accept(
                     String.format(
                             Locale.ROOT,

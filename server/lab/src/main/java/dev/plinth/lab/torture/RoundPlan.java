@@ -21,7 +21,8 @@ import java.util.random.RandomGenerator;
  * @param members the number of members, including the replicas
  * @param replicas how many of the members, the last ones, are read replicas without a vote
  * @param foreignMembers indexes of the members that run another program, such as etcd
- * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
+ * @param smallDiskMember index of the member whose disk can be filled, or {@link
+ *     TortureCluster#NONE}
  * @param freezesDisks whether the disks of the other members can be frozen
  * @param isSecure whether clients and peers use TLS
  */
@@ -33,7 +34,7 @@ record RoundPlan(
         MemberLimits limits,
         Set<Integer> foreignMembers,
         List<Fault> faults,
-        int smallDisk,
+        int smallDiskMember,
         boolean freezesDisks,
         long trafficSeed,
         boolean isSecure) {
@@ -44,21 +45,25 @@ record RoundPlan(
     private static final double LEADER_SHARE = 0.4;
 
     /**
-     * The share of the faults after which the next one begins within a second, without waiting for
-     * their end.
+     * The probability that the next fault begins within a second of a fault's start, instead of
+     * after its end.
      */
-    private static final double QUICK_SHARE = 0.3;
+    private static final double OVERLAP_SHARE = 0.3;
 
     /** The share of the partitions and resets that affect only one direction. */
     private static final double ONE_WAY_SHARE = 0.3;
 
-    private static final double SHORTEST_SECONDS = 0.1;
-    private static final double LONGEST_SECONDS = 30;
+    private static final double FAULT_SECONDS_MIN = 0.1;
+    private static final double FAULT_SECONDS_MAX = 30;
     private static final double KILL_SECONDS_MAX = 10;
-    private static final double WITHOUT_MAJORITY_SECONDS_MAX = 4;
 
-    /** The shortest length of slow links and hung disks, which do harm only after a while. */
-    private static final double LINGERING_SECONDS_MIN = 2;
+    /** The longest duration of a fault that may keep the cluster from writing. */
+    private static final double OUTAGE_SECONDS_MAX = 4;
+
+    /**
+     * The shortest duration of a slow link or a hung disk. These faults do harm only after a while.
+     */
+    private static final double SLOW_ACTING_SECONDS_MIN = 2;
 
     private static final double DELAY_SECONDS_MIN = 0.02;
 
@@ -80,10 +85,10 @@ record RoundPlan(
     /**
      * The user's choices of what a plan may contain.
      *
-     * @param members the numbers of voters that the rounds take in turn
+     * @param voterCounts the numbers of voters that the rounds take in turn
      */
     record Choices(
-            List<Integer> members,
+            List<Integer> voterCounts,
             int replicas,
             List<TrafficKind> trafficKinds,
             Set<Fault.Kind> faults,
@@ -99,7 +104,7 @@ record RoundPlan(
         SplittableRandom random = new SplittableRandom(seed + number * SEED_STEP);
         int index = number - 1;
         List<TrafficKind> trafficKinds = choices.trafficKinds();
-        List<Integer> sizes = choices.members();
+        List<Integer> sizes = choices.voterCounts();
         TrafficKind trafficKind = trafficKinds.get(index % trafficKinds.size());
         // Take the sizes in turn, and shift them by one after each pass through the kinds of
         // traffic, so that every pair of traffic and size occurs.
@@ -110,12 +115,14 @@ record RoundPlan(
         MemberLimits limits = MemberLimits.draw(random.split());
         Set<Integer> foreignMembers = drawForeignMembers(voters, hasForeignMembers, random.split());
         long trafficSeed = random.nextLong();
+        // Keep the kinds of faults for which the cluster is large enough. If a fault loses data,
+        // only the voters count.
         List<Fault.Kind> kinds =
                 choices.faults().stream()
                         .filter(kind -> kind.membersMin() <= (kind.losesData() ? voters : members))
                         .sorted()
                         .toList();
-        int smallDisk = random.nextInt(members);
+        int smallDiskMember = random.nextInt(members);
         return new RoundPlan(
                 number,
                 members,
@@ -123,25 +130,25 @@ record RoundPlan(
                 trafficKind,
                 limits,
                 foreignMembers,
-                drawFaults(kinds, members, voters, smallDisk, length, random.split()),
-                kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
+                drawFaults(kinds, members, voters, smallDiskMember, length, random.split()),
+                kinds.contains(Fault.Kind.FULL_DISK) ? smallDiskMember : TortureCluster.NONE,
                 kinds.contains(Fault.Kind.HUNG_DISK),
                 trafficSeed,
                 choices.isSecure());
     }
 
     /**
-     * Chooses the members that run another program: a minority, but at least one if there are
-     * several members.
+     * Chooses the voters that run another program: a minority, but at least one if there are
+     * several voters.
      */
     private static Set<Integer> drawForeignMembers(
-            int members, boolean isWanted, RandomGenerator random) {
-        if (!isWanted || members == 1) {
+            int voters, boolean isWanted, RandomGenerator random) {
+        if (!isWanted || voters == 1) {
             return Set.of();
         }
-        int first = random.nextInt(members);
-        return members > 3 && random.nextBoolean()
-                ? Set.of(first, (first + 1) % members)
+        int first = random.nextInt(voters);
+        return voters > 3 && random.nextBoolean()
+                ? Set.of(first, (first + 1) % voters)
                 : Set.of(first);
     }
 
@@ -149,7 +156,7 @@ record RoundPlan(
             List<Fault.Kind> kinds,
             int members,
             int voters,
-            int smallDisk,
+            int smallDiskMember,
             Duration length,
             RandomGenerator random) {
         List<Fault> faults = new ArrayList<>();
@@ -161,26 +168,29 @@ record RoundPlan(
             int victim = random.nextInt(members);
             if (kind == Fault.Kind.FULL_DISK) {
                 hitsLeader = false;
-                victim = smallDisk;
+                victim = smallDiskMember;
             }
-            double share = random.nextDouble();
+            double lengthFraction = random.nextDouble();
             double longest =
                     switch (kind) {
                         case KILL, TAKE_OVER, KILLED_TAKE_OVER -> KILL_SECONDS_MAX;
                         // A flood fills the quota, and so stops all writes like the loss of the
                         // majority.
-                        case FLOOD -> WITHOUT_MAJORITY_SECONDS_MAX;
-                        default -> LONGEST_SECONDS;
+                        case FLOOD -> OUTAGE_SECONDS_MAX;
+                        default -> FAULT_SECONDS_MAX;
                     };
-            boolean lingers = kind.slowsLinks() || kind == Fault.Kind.HUNG_DISK;
+            boolean isSlowActing = kind.slowsLinks() || kind == Fault.Kind.HUNG_DISK;
             double seconds =
-                    between(lingers ? LINGERING_SECONDS_MIN : SHORTEST_SECONDS, longest, share);
+                    interpolateLog(
+                            isSlowActing ? SLOW_ACTING_SECONDS_MIN : FAULT_SECONDS_MIN,
+                            longest,
+                            lengthFraction);
             double now = startSeconds;
             long overlapping = endSeconds.stream().filter(end -> end > now).count();
             if (!kind.slowsLinks() && overlapping + 1 > (voters - 1) / 2) {
                 // With this fault and those that overlap it, the cluster may lose its majority.
                 // Keep that short, because a round finds few bugs while the cluster cannot write.
-                seconds = Math.min(seconds, WITHOUT_MAJORITY_SECONDS_MAX);
+                seconds = Math.min(seconds, OUTAGE_SECONDS_MAX);
             }
             if (!kind.slowsLinks()) {
                 endSeconds.add(startSeconds + seconds);
@@ -188,49 +198,50 @@ record RoundPlan(
             faults.add(
                     new Fault(
                             kind,
-                            millis(startSeconds),
+                            toDuration(startSeconds),
                             hitsLeader ? Fault.LEADER : victim,
-                            millis(seconds),
+                            toDuration(seconds),
                             direction(kind, random.nextDouble()),
                             kind.slowsLinks() ? slowdown(kind, random) : Slowdown.NONE));
             // Most faults end before the next one starts; some overlap.
             double gap = 4 * random.nextDouble();
-            startSeconds += random.nextDouble() < QUICK_SHARE ? gap / 4 : seconds + gap;
+            startSeconds += random.nextDouble() < OVERLAP_SHARE ? gap / 4 : seconds + gap;
         }
         return faults;
     }
 
     /**
      * Interpolates on a logarithmic scale, so that small values are as common as large ones. A
-     * {@code share} of 0 gives {@code least}, and 1 gives {@code most}.
+     * {@code fraction} of 0 gives {@code least}, and 1 gives {@code most}.
      */
-    private static double between(double least, double most, double share) {
-        return least * Math.pow(most / least, share);
+    private static double interpolateLog(double least, double most, double fraction) {
+        return least * Math.pow(most / least, fraction);
     }
 
     private static Slowdown slowdown(Fault.Kind kind, RandomGenerator random) {
         double delayMax =
                 kind == Fault.Kind.SLOW_LINK ? LINK_DELAY_SECONDS_MAX : NETWORK_DELAY_SECONDS_MAX;
         return new Slowdown(
-                millis(between(DELAY_SECONDS_MIN, delayMax, random.nextDouble())),
+                toDuration(interpolateLog(DELAY_SECONDS_MIN, delayMax, random.nextDouble())),
                 Math.round(
-                        between(BYTES_PER_SECOND_MIN, BYTES_PER_SECOND_MAX, random.nextDouble())));
+                        interpolateLog(
+                                BYTES_PER_SECOND_MIN, BYTES_PER_SECOND_MAX, random.nextDouble())));
     }
 
-    /** Chooses the direction of a fault from {@code share}, a random number between 0 and 1. */
-    private static Fault.Direction direction(Fault.Kind kind, double share) {
-        if (share >= ONE_WAY_SHARE) {
+    /** Chooses the direction of a fault from {@code roll}, a random number between 0 and 1. */
+    private static Fault.Direction direction(Fault.Kind kind, double roll) {
+        if (roll >= ONE_WAY_SHARE) {
             return Fault.Direction.BOTH;
         }
         return switch (kind) {
             case PARTITION -> Fault.Direction.INCOMING;
             case RESET ->
-                    share < ONE_WAY_SHARE / 2 ? Fault.Direction.INCOMING : Fault.Direction.OUTGOING;
+                    roll < ONE_WAY_SHARE / 2 ? Fault.Direction.INCOMING : Fault.Direction.OUTGOING;
             default -> Fault.Direction.BOTH;
         };
     }
 
-    private static Duration millis(double seconds) {
+    private static Duration toDuration(double seconds) {
         return Duration.ofMillis(Math.round(seconds * 1e3));
     }
 }

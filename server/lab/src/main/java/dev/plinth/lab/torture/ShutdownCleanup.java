@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Cleans up when the user stops {@code plinth torture}: kills the members, and deletes the data of
- * the current round, in which no violation has been found yet. Thread-safe.
+ * the current round unless a violation has been found in it. Thread-safe.
  */
 final class ShutdownCleanup {
     private static final int TRIES = 5;
@@ -19,17 +19,17 @@ final class ShutdownCleanup {
     private final ProcessReaper reaper;
     private final Console console;
     private @Nullable Path folder;
-    private boolean isEnding;
+    private boolean isShuttingDown;
 
     /** Registers the shutdown hook. */
     ShutdownCleanup(ProcessReaper reaper, Console console) {
         this.reaper = reaper;
         this.console = console;
-        Runtime.getRuntime().addShutdownHook(new Thread(this::end, "end"));
+        Runtime.getRuntime().addShutdownHook(new Thread(this::onShutdown, "end"));
     }
 
     /** Sets the folder to delete if the program is stopped; null to keep everything. */
-    synchronized void deleteAtEnd(@Nullable Path roundFolder) {
+    synchronized void deleteOnShutdown(@Nullable Path roundFolder) {
         folder = roundFolder;
     }
 
@@ -37,8 +37,8 @@ final class ShutdownCleanup {
      * Prints a line, unless the program is being stopped: findings mean nothing once members are
      * killed.
      */
-    synchronized void say(String line) {
-        if (!isEnding) {
+    synchronized void printUnlessShuttingDown(String line) {
+        if (!isShuttingDown) {
             console.println(line);
             console.flush();
         }
@@ -48,20 +48,20 @@ final class ShutdownCleanup {
      * Blocks for ever if the program is being stopped, so that the signal determines the exit code,
      * and not the caller.
      */
-    void blockIfEnding() throws InterruptedException {
+    void blockIfShuttingDown() throws InterruptedException {
         boolean ending;
         synchronized (this) {
-            ending = isEnding;
+            ending = isShuttingDown;
         }
         if (ending) {
             Thread.sleep(Long.MAX_VALUE);
         }
     }
 
-    private void end() {
+    private void onShutdown() {
         Path toDelete;
         synchronized (this) {
-            isEnding = true;
+            isShuttingDown = true;
             toDelete = folder;
         }
         try {

@@ -13,8 +13,8 @@ import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.history.Violations;
 import dev.plinth.lab.torture.traffic.ChangeWatcher;
+import dev.plinth.lab.torture.traffic.CrossMemberTraffic;
 import dev.plinth.lab.torture.traffic.EndpointPicker;
-import dev.plinth.lab.torture.traffic.HandoverTraffic;
 import dev.plinth.lab.torture.traffic.LeaseTraffic;
 import dev.plinth.lab.torture.traffic.MaintenanceTraffic;
 import dev.plinth.lab.torture.traffic.RecordingClient;
@@ -35,66 +35,69 @@ import java.util.function.LongSupplier;
 /**
  * Runs the clients and watchers of one store during a torture round, and checks what they saw. The
  * store is the main store or a keyspace. {@link TortureRound} calls {@link #start}, {@link #stop},
- * {@link #awaitQuiet}, {@link #settle}, {@link #close} and {@link #checkHistory}, in this order.
+ * {@link #awaitRecovery}, {@link #checkFinalState}, {@link #close} and {@link #checkHistory}, in
+ * this order.
  */
 final class StoreRun implements AutoCloseable {
     /** The deadline for half of the clients, which give up early as most programs do. */
-    private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
+    private static final Duration SHORT_DEADLINE = Duration.ofSeconds(2);
 
     /**
      * The deadline for the other half of the clients. It is longer than a member's own timeout, so
      * that they get late responses.
      */
-    private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
+    private static final Duration LONG_DEADLINE = Duration.ofSeconds(20);
 
     /** How long a member may take to recover on a busy machine. */
-    static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
+    static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(3);
 
     private static final long PAUSE_AFTER_FAILURE_MILLIS = 20;
 
     /**
      * What the stores of a round have in common.
      *
-     * @param disturbances the faults that have been injected
+     * @param faultLog the faults that have been injected
      * @param clock nanoseconds since the start of the round
-     * @param callers counts the clients of all stores, so that no two clients write the same value
+     * @param lastClientId numbers the clients of all stores, so that no two clients write the same
+     *     value
      * @param rate steps per second of all clients of a store together; 0 for no limit
      * @param onBug gets an exception that shows a bug in this tool, not in a member
      */
     record Shared(
             MemberLimits limits,
-            FaultLog disturbances,
+            FaultLog faultLog,
             LongSupplier clock,
-            AtomicInteger callers,
+            AtomicInteger lastClientId,
             int rate,
             Consumer<RuntimeException> onBug) {}
 
     /**
      * How many clients a store has.
      *
-     * @param steady the clients that stay with one member
-     * @param roamers the clients that change members after each call
-     * @param handovers the clients that run the {@link HandoverTraffic}, which also change members
+     * @param pinned the clients that always call the same member
+     * @param roamers the clients that switch to another member after each call
+     * @param crossMember the clients that run the {@link CrossMemberTraffic}; they also switch
+     *     between members
      */
-    record ClientCounts(int steady, int roamers, int handovers) {}
+    record ClientCounts(int pinned, int roamers, int crossMember) {}
 
     private final List<StoreAccess> members;
     private final Shared shared;
     private final LongSupplier clock;
     private final Violations violations;
     private final SplittableRandom random;
-    private final ChangeLog log;
+    private final ChangeLog changeLog;
     private final TrafficContext context;
-    private final List<RecordingClient> callers = new ArrayList<>();
-    private final List<PlinthClient> clients = new ArrayList<>();
+    private final List<RecordingClient> recordingClients = new ArrayList<>();
+    private final List<PlinthClient> connections = new ArrayList<>();
     private final List<ChangeWatcher> watchers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final Traffic traffic;
-    private final Traffic leases;
+    private final Traffic leaseTraffic;
     private final CountDownLatch stopped = new CountDownLatch(1);
 
     /** The mean pause of a client before each step. */
-    private long pauseNanos;
+    private long meanPauseNanos;
 
     StoreRun(
             List<StoreAccess> members,
@@ -107,20 +110,20 @@ final class StoreRun implements AutoCloseable {
         this.clock = shared.clock();
         this.violations = violations;
         this.random = random;
-        this.log = new ChangeLog(violations);
+        this.changeLog = new ChangeLog(violations);
         this.context =
                 new TrafficContext(
                         members,
                         shared.limits(),
-                        log,
+                        changeLog,
                         violations,
-                        shared.disturbances(),
+                        shared.faultLog(),
                         clock,
-                        this::newCaller);
-        this.traffic = trafficKind.traffic(context);
+                        this::newRecordingClient);
+        this.traffic = trafficKind.newTraffic(context);
         // Every kind of traffic has clients with leases beside it, because leases must hold under
         // any load.
-        this.leases = new LeaseTraffic(context, LeaseTraffic.Usage.STEADY);
+        this.leaseTraffic = new LeaseTraffic(context, LeaseTraffic.Usage.STEADY);
     }
 
     TrafficContext context() {
@@ -136,42 +139,43 @@ final class StoreRun implements AutoCloseable {
         if (shared.rate() > 0) {
             // Divide the rate among all clients. Besides those in counts, each member has one
             // client for leases.
-            int roaming = members.size() > 1 ? counts.roamers() + counts.handovers() : 0;
-            pauseNanos =
-                    TimeUnit.SECONDS.toNanos(counts.steady() + members.size() + roaming)
+            int roaming = members.size() > 1 ? counts.roamers() + counts.crossMember() : 0;
+            meanPauseNanos =
+                    TimeUnit.SECONDS.toNanos(counts.pinned() + members.size() + roaming)
                             / shared.rate();
         }
         for (StoreAccess member : members) {
-            watchers.add(new ChangeWatcher(member, log, violations, clock));
+            watchers.add(new ChangeWatcher(member, changeLog, violations, clock));
         }
-        startCallers(traffic, counts.steady());
-        startCallers(leases, members.size());
+        startPinnedClients(traffic, counts.pinned());
+        startPinnedClients(leaseTraffic, members.size());
         if (members.size() > 1) {
             List<EndpointPicker.Endpoint> endpoints = new ArrayList<>();
             for (StoreAccess member : members) {
                 endpoints.add(
-                        new EndpointPicker.Endpoint(member.name(), connect(member, CALL_LIMIT)));
+                        new EndpointPicker.Endpoint(
+                                member.name(), connect(member, SHORT_DEADLINE)));
             }
             startRoamers(endpoints, traffic, counts.roamers());
-            startRoamers(endpoints, new HandoverTraffic(context), counts.handovers());
+            startRoamers(endpoints, new CrossMemberTraffic(context), counts.crossMember());
         }
         return threads.size();
     }
 
-    private void startCallers(Traffic traffic, int count) {
+    private void startPinnedClients(Traffic traffic, int count) {
         for (int i = 0; i < count; i++) {
             StoreAccess member = members.get(i % members.size());
             // Each pass through the members alternates between the two deadlines.
             PlinthClient client =
-                    connect(member, i / members.size() % 2 == 0 ? CALL_LIMIT : PATIENT_LIMIT);
-            RecordingClient caller = newCaller(member, client);
+                    connect(member, i / members.size() % 2 == 0 ? SHORT_DEADLINE : LONG_DEADLINE);
+            RecordingClient caller = newRecordingClient(member, client);
             threads.add(Thread.ofVirtual().start(() -> runClient(caller, traffic)));
         }
     }
 
     private void startRoamers(List<EndpointPicker.Endpoint> endpoints, Traffic traffic, int count) {
         for (int i = 0; i < count; i++) {
-            RecordingClient caller = newCaller(endpoints);
+            RecordingClient caller = newRecordingClient(endpoints);
             threads.add(Thread.ofVirtual().start(() -> runClient(caller, traffic)));
         }
     }
@@ -179,22 +183,23 @@ final class StoreRun implements AutoCloseable {
     private PlinthClient connect(StoreAccess member, Duration deadline) {
         PlinthClient client =
                 member.clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(deadline).build();
-        clients.add(client);
+        connections.add(client);
         return client;
     }
 
-    private RecordingClient newCaller(StoreAccess member, PlinthClient client) {
-        return newCaller(List.of(new EndpointPicker.Endpoint(member.name(), client)));
+    private RecordingClient newRecordingClient(StoreAccess member, PlinthClient client) {
+        return newRecordingClient(List.of(new EndpointPicker.Endpoint(member.name(), client)));
     }
 
-    private synchronized RecordingClient newCaller(List<EndpointPicker.Endpoint> endpoints) {
+    private synchronized RecordingClient newRecordingClient(
+            List<EndpointPicker.Endpoint> endpoints) {
         RecordingClient caller =
                 new RecordingClient(
-                        shared.callers().incrementAndGet(),
+                        shared.lastClientId().incrementAndGet(),
                         new EndpointPicker(endpoints),
                         random.split(),
                         clock);
-        callers.add(caller);
+        recordingClients.add(caller);
         return caller;
     }
 
@@ -202,7 +207,7 @@ final class StoreRun implements AutoCloseable {
     private void runClient(RecordingClient caller, Traffic traffic) {
         try {
             while (!stopped.await(
-                    pauseNanos == 0 ? 0 : caller.random().nextLong(2 * pauseNanos),
+                    meanPauseNanos == 0 ? 0 : caller.random().nextLong(2 * meanPauseNanos),
                     TimeUnit.NANOSECONDS)) {
                 if (!traffic.step(caller)) {
                     Thread.sleep(PAUSE_AFTER_FAILURE_MILLIS);
@@ -216,7 +221,7 @@ final class StoreRun implements AutoCloseable {
     }
 
     synchronized MaintenanceTraffic startMaintenance(boolean defragments) {
-        return new MaintenanceTraffic(members, log, defragments, random.split());
+        return new MaintenanceTraffic(members, changeLog, defragments, random.split());
     }
 
     /** Tells the clients to stop after their current step. */
@@ -225,13 +230,13 @@ final class StoreRun implements AutoCloseable {
     }
 
     /** Waits for the last calls, and until all members serve. Returns false if one does not. */
-    boolean awaitQuiet() throws InterruptedException {
+    boolean awaitRecovery() throws InterruptedException {
         for (Thread thread : threads) {
             thread.join();
         }
         for (StoreAccess member : members) {
-            if (!member.awaitServing(QUIET_LIMIT)) {
-                context.broken(
+            if (!member.awaitServing(RECOVERY_TIMEOUT)) {
+                context.reportViolation(
                         "every member comes back",
                         "%s does not serve although all faults are over; its log ends with\n%s"
                                 .formatted(member, member.member().endOfLog()));
@@ -249,18 +254,18 @@ final class StoreRun implements AutoCloseable {
      *     read
      * @return whether every member has answered, and its watcher has reported all changes
      */
-    boolean settle(boolean leaderMayMove) throws InterruptedException {
+    boolean checkFinalState(boolean leaderMayMove) throws InterruptedException {
         StoreAccess first = members.getFirst();
-        for (Traffic each : List.of(traffic, leases)) {
-            each.settle(newCaller(first, first.client()));
+        for (Traffic each : List.of(traffic, leaseTraffic)) {
+            each.settle(newRecordingClient(first, first.client()));
         }
-        // Read all keys once more, through each member. An empty result means that the call has
-        // failed. If the leader may move, it gets a second try.
-        long last = 0;
+        // Read all keys once more, through each member. An empty Optional means that the read has
+        // failed. If the leader may move, a failed read is tried once more.
+        long lastRevision = 0;
         for (StoreAccess member : members) {
             PlinthClient client =
-                    member.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
-            RecordingClient caller = newCaller(member, client);
+                    member.client().with(CallOptions.DEFAULT.withDeadline(RECOVERY_TIMEOUT));
+            RecordingClient caller = newRecordingClient(member, client);
             if (caller.list("").isEmpty() && (!leaderMayMove || caller.list("").isEmpty())) {
                 violations.add(
                         "every member comes back",
@@ -268,11 +273,11 @@ final class StoreRun implements AutoCloseable {
                         caller.history().getLast());
                 return false;
             }
-            last = Math.max(last, caller.history().getLast().revision());
+            lastRevision = Math.max(lastRevision, caller.history().getLast().revision());
         }
         boolean isComplete = true;
         for (StoreAccess member : members) {
-            if (!log.await(member.name(), last, QUIET_LIMIT.toMillis())) {
+            if (!changeLog.await(member.name(), lastRevision, RECOVERY_TIMEOUT.toMillis())) {
                 violations.addAt(
                         clock.getAsLong(),
                         "a watch reports every change once, in order",
@@ -280,15 +285,15 @@ final class StoreRun implements AutoCloseable {
                                 Locale.ROOT,
                                 "the watcher at %s reported changes up to revision %d; the store is at %d",
                                 member,
-                                log.position(member.name()),
-                                last));
+                                changeLog.position(member.name()),
+                                lastRevision));
                 isComplete = false;
             }
         }
-        compareHashes(last);
+        compareHashes(lastRevision);
         if (isComplete) {
             traffic.check();
-            leases.check();
+            leaseTraffic.check();
         }
         return isComplete;
     }
@@ -299,7 +304,7 @@ final class StoreRun implements AutoCloseable {
             try {
                 int hash =
                         member.client()
-                                .with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT))
+                                .with(CallOptions.DEFAULT.withDeadline(RECOVERY_TIMEOUT))
                                 .maintenance()
                                 .hash(revision);
                 hashes.add(Integer.toUnsignedString(hash));
@@ -319,22 +324,27 @@ final class StoreRun implements AutoCloseable {
      * The figures that {@link #checkHistory} returns for the report.
      *
      * @param lateWrites how many writes took effect after their timeout
-     * @param latestNanos the longest delay of such a write
+     * @param lateWriteNanosMax the longest delay of such a write
      */
-    record Verdict(List<Operation> operations, long revisions, int lateWrites, long latestNanos) {}
+    record Statistics(
+            List<Operation> operations, long revisions, int lateWrites, long lateWriteNanosMax) {}
 
     /**
      * Checks the history. Call it after {@link #close}.
      *
      * @param mayBeFull whether writes may be refused for lack of space without a fault
      */
-    Verdict checkHistory(boolean mayBeFull) {
+    Statistics checkHistory(boolean mayBeFull) {
         List<Operation> operations = new ArrayList<>();
-        callers.forEach(caller -> operations.addAll(caller.history()));
-        StoreCheck check = new StoreCheck(log, operations, violations);
+        recordingClients.forEach(caller -> operations.addAll(caller.history()));
+        StoreCheck check = new StoreCheck(changeLog, operations, violations);
         check.run();
-        new ErrorCheck(shared.disturbances(), violations, mayBeFull).run(operations);
-        return new Verdict(operations, log.last(), check.lateWrites(), check.latestNanos());
+        new ErrorCheck(shared.faultLog(), violations, mayBeFull).run(operations);
+        return new Statistics(
+                operations,
+                changeLog.lastRevision(),
+                check.lateWrites(),
+                check.lateWriteNanosMax());
     }
 
     @Override
@@ -342,6 +352,6 @@ final class StoreRun implements AutoCloseable {
         stop();
         traffic.close();
         watchers.forEach(ChangeWatcher::close);
-        clients.forEach(PlinthClient::close);
+        connections.forEach(PlinthClient::close);
     }
 }

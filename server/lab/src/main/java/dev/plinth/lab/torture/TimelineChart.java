@@ -18,35 +18,40 @@ final class TimelineChart {
     private static final double LEFT_PERCENT = 8;
 
     /** The least width of a bar in percent, so that even the shortest call is visible. */
-    private static final double WIDTH_MIN = 0.15;
+    private static final double WIDTH_PERCENT_MIN = 0.15;
 
     private static final int ROW_HEIGHT = 18;
     private static final int AXIS_HEIGHT = 26;
     private static final double NANOS_PER_SECOND = 1e9;
 
-    private record Bar(int row, long from, long to, String style, String details) {}
+    private record Bar(int row, long beginNanos, long endNanos, String style, String details) {}
 
-    private final Axis seconds;
-    private final List<String> rows = new ArrayList<>();
+    private final Axis timeAxis;
+    private final List<String> rowLabels = new ArrayList<>();
     private final List<Bar> bars = new ArrayList<>();
 
     /** Creates an empty timeline. Both times are in nanoseconds since the start of the round. */
     TimelineChart(long begin, long end) {
-        seconds =
+        timeAxis =
                 Axis.linear(begin / NANOS_PER_SECOND, end / NANOS_PER_SECOND)
-                        .onto(LEFT_PERCENT, /* last= */ 99);
+                        .drawnBetween(LEFT_PERCENT, /* last= */ 99);
     }
 
     /** Adds a row for each member, with a bar for each of its faults. */
-    TimelineChart members(List<String> names, List<Disturbance> disturbances) {
+    TimelineChart addMemberRows(List<String> names, List<Disturbance> disturbances) {
         for (String name : names) {
             for (Disturbance each : disturbances) {
                 if (each.member().equals(name)) {
                     bars.add(
-                            new Bar(rows.size(), each.begin(), each.end(), "colour1", each.what()));
+                            new Bar(
+                                    rowLabels.size(),
+                                    each.begin(),
+                                    each.end(),
+                                    "colour1",
+                                    each.description()));
                 }
             }
-            rows.add(name);
+            rowLabels.add(name);
         }
         return this;
     }
@@ -56,7 +61,7 @@ final class TimelineChart {
      *
      * @param marked calls to highlight, since a violation is about them
      */
-    TimelineChart calls(List<Operation> operations, Set<Operation> marked) {
+    TimelineChart addClientRows(List<Operation> operations, Set<Operation> marked) {
         List<Integer> clients =
                 new ArrayList<>(
                         operations.stream().map(Operation::client).distinct().sorted().toList());
@@ -65,10 +70,15 @@ final class TimelineChart {
                 if (each.client() == client) {
                     String style = cssClass(each) + (marked.contains(each) ? " marked" : "");
                     bars.add(
-                            new Bar(rows.size(), each.begin(), each.end(), style, each.toString()));
+                            new Bar(
+                                    rowLabels.size(),
+                                    each.begin(),
+                                    each.end(),
+                                    style,
+                                    each.toString()));
                 }
             }
-            rows.add("client " + client);
+            rowLabels.add("client " + client);
         }
         return this;
     }
@@ -82,17 +92,21 @@ final class TimelineChart {
     }
 
     String svg() {
-        int bottom = rows.size() * ROW_HEIGHT;
+        int bottom = rowLabels.size() * ROW_HEIGHT;
         Svg svg = new Svg(bottom + AXIS_HEIGHT, "Timeline");
-        seconds.drawAcross(svg, /* top= */ 0, bottom, tick -> LineChart.number(tick) + " s");
-        for (int row = 0; row < rows.size(); row++) {
-            svg.label(0, row * ROW_HEIGHT + ROW_HEIGHT - 5, rows.get(row));
+        timeAxis.drawHorizontal(
+                svg, /* top= */ 0, bottom, tick -> LineChart.formatNumber(tick) + " s");
+        for (int row = 0; row < rowLabels.size(); row++) {
+            svg.label(0, row * ROW_HEIGHT + ROW_HEIGHT - 5, rowLabels.get(row));
         }
         for (Bar bar : bars) {
-            if (bar.to() / NANOS_PER_SECOND >= seconds.low()
-                    && bar.from() / NANOS_PER_SECOND <= seconds.high()) {
-                double left = seconds.at(bar.from() / NANOS_PER_SECOND);
-                double width = Math.max(WIDTH_MIN, seconds.at(bar.to() / NANOS_PER_SECOND) - left);
+            if (bar.endNanos() / NANOS_PER_SECOND >= timeAxis.low()
+                    && bar.beginNanos() / NANOS_PER_SECOND <= timeAxis.high()) {
+                double left = timeAxis.positionOf(bar.beginNanos() / NANOS_PER_SECOND);
+                double width =
+                        Math.max(
+                                WIDTH_PERCENT_MIN,
+                                timeAxis.positionOf(bar.endNanos() / NANOS_PER_SECOND) - left);
                 svg.rectangle(
                         left,
                         bar.row() * ROW_HEIGHT + 2,

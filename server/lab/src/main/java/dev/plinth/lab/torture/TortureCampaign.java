@@ -30,7 +30,7 @@ final class TortureCampaign {
     /** Time that a round needs besides its traffic, for the cluster to start and to settle. */
     private static final Duration OVERHEAD = Duration.ofSeconds(12);
 
-    /** A round with fewer revisions gets a warning that it shows little. */
+    /** A round with fewer revisions gets a warning, because it has tested little. */
     private static final long REVISIONS_MIN = 100;
 
     private static final long FREE_BYTES_MIN = 2L << 30;
@@ -39,9 +39,9 @@ final class TortureCampaign {
     private final ShutdownCleanup cleanup;
     private final Availability availability = new Availability();
     private long calls;
-    private long withoutResponse;
-    private long faults;
-    private int rounds;
+    private long callsWithoutResponse;
+    private long faultCount;
+    private int finishedRounds;
     private int roundsWithViolations;
 
     /**
@@ -50,10 +50,11 @@ final class TortureCampaign {
      * @param firstRound 1, or the number of a round to repeat
      * @param rounds how many to run, however long that takes; 0 to run until the time is up
      * @param roundTime how long clients make calls in each round; zero to divide the duration
-     * @param foreign other programs, such as etcd, that run some of the members; may be empty
+     * @param foreignPrograms other programs, such as etcd, that run some of the members; may be
+     *     empty
      * @param keepGoing whether to continue after a broken promise
-     * @param choicesOnCommandLine the flags that led to {@code choices}, each after a space, for
-     *     the command that repeats a round
+     * @param choicesOnCommandLine the flags that led to {@code choices}, each with a leading space.
+     *     They are appended to the printed command that repeats a round
      */
     record Settings(
             long seed,
@@ -64,7 +65,7 @@ final class TortureCampaign {
             RoundPlan.Choices choices,
             TortureRound.Features features,
             MemberProgram program,
-            List<MemberProgram> foreign,
+            List<MemberProgram> foreignPrograms,
             Path folder,
             boolean keepGoing,
             String choicesOnCommandLine) {
@@ -79,14 +80,14 @@ final class TortureCampaign {
                     duration,
                     roundTime,
                     new RoundPlan.Choices(
-                            choices.members(),
+                            choices.voterCounts(),
                             choices.replicas(),
                             choices.trafficKinds(),
                             others,
                             choices.isSecure()),
                     features,
                     program,
-                    foreign,
+                    foreignPrograms,
                     folder,
                     keepGoing,
                     choicesOnCommandLine);
@@ -108,7 +109,7 @@ final class TortureCampaign {
         long end = System.nanoTime() + settings.duration().toNanos();
         int number = settings.firstRound();
         do {
-            requireSpace();
+            requireFreeDiskSpace();
             Duration length = roundLength(end - System.nanoTime());
             TortureRound.Result result = runRound(number, length, reaper);
             addToTotals(result);
@@ -121,7 +122,7 @@ final class TortureCampaign {
             }
             number++;
         } while (settings.rounds() > 0
-                ? rounds < settings.rounds()
+                ? finishedRounds < settings.rounds()
                 : end - System.nanoTime() > OVERHEAD.plus(ROUND_MIN).toNanos());
         say(availability.summary());
         availability.table().forEach(this::say);
@@ -129,10 +130,10 @@ final class TortureCampaign {
                 String.format(
                         Locale.ROOT,
                         "%d rounds, %,d calls (%,d without an answer), %d faults: %s",
-                        rounds,
+                        finishedRounds,
                         calls,
-                        withoutResponse,
-                        faults,
+                        callsWithoutResponse,
+                        faultCount,
                         roundsWithViolations == 0
                                 ? "no promise was broken"
                                 : String.format(
@@ -154,7 +155,7 @@ final class TortureCampaign {
         if (settings.rounds() > 0) {
             return ROUND_MAX;
         }
-        int kindsLeft = Math.max(1, settings.choices().trafficKinds().size() - rounds);
+        int kindsLeft = Math.max(1, settings.choices().trafficKinds().size() - finishedRounds);
         Duration length =
                 Duration.ofNanos(nanosLeft / kindsLeft)
                         .minus(OVERHEAD)
@@ -172,12 +173,13 @@ final class TortureCampaign {
                         number,
                         settings.choices(),
                         length,
-                        /* hasForeignMembers= */ !settings.foreign().isEmpty());
+                        /* hasForeignMembers= */ !settings.foreignPrograms().isEmpty());
         List<MemberProgram> programs = new ArrayList<>();
         for (int i = 0; i < plan.members(); i++) {
             programs.add(
                     plan.foreignMembers().contains(i)
-                            ? settings.foreign().get(number % settings.foreign().size())
+                            ? settings.foreignPrograms()
+                                    .get(number % settings.foreignPrograms().size())
                             : settings.program());
         }
         say(
@@ -185,7 +187,7 @@ final class TortureCampaign {
                         Locale.ROOT,
                         "round %d: %s, %d members%s%s, %d s; %s",
                         number,
-                        plan.trafficKind().word(),
+                        plan.trafficKind().cliName(),
                         plan.members(),
                         plan.replicas() == 0
                                 ? ""
@@ -197,14 +199,14 @@ final class TortureCampaign {
                         plan.limits()));
         // Delete what an earlier run with the same seed left behind.
         Folders.delete(folder(number));
-        cleanup.deleteAtEnd(folder(number));
+        cleanup.deleteOnShutdown(folder(number));
         try {
             return new TortureRound(
                             plan, settings.features(), folder(number), length, reaper, this::say)
                     .run(programs);
         } finally {
-            cleanup.blockIfEnding();
-            cleanup.deleteAtEnd(null);
+            cleanup.blockIfShuttingDown();
+            cleanup.deleteOnShutdown(null);
         }
     }
 
@@ -213,7 +215,7 @@ final class TortureCampaign {
                 .resolve(String.format(Locale.ROOT, "seed-%d-round-%d", settings.seed(), number));
     }
 
-    private void requireSpace() throws IOException {
+    private void requireFreeDiskSpace() throws IOException {
         long free = Files.getFileStore(settings.folder()).getUsableSpace();
         if (free < FREE_BYTES_MIN) {
             throw new IOException(
@@ -227,11 +229,11 @@ final class TortureCampaign {
     }
 
     private void addToTotals(TortureRound.Result result) {
-        rounds++;
+        finishedRounds++;
         calls += result.operations().size();
-        withoutResponse +=
+        callsWithoutResponse +=
                 result.operations().stream().filter(each -> each.outcome() != Outcome.DONE).count();
-        faults += result.disturbances().size();
+        faultCount += result.disturbances().size();
         availability.add(result.probes(), result.connectivity());
     }
 
@@ -245,7 +247,7 @@ final class TortureCampaign {
         say(
                 "          "
                         + new Availability().add(result.probes(), result.connectivity()).summary());
-        int count = result.violations().count();
+        int violationCount = result.violations().count();
         say(
                 String.format(
                         Locale.ROOT,
@@ -259,26 +261,26 @@ final class TortureCampaign {
                                         Locale.ROOT,
                                         ", %d writes done after their timeout (by %.1f s at most)",
                                         result.lateWrites(),
-                                        result.latestNanos() / 1e9),
-                        count == 0 ? "good" : count + " VIOLATIONS"));
-        if (count == 0) {
+                                        result.lateWriteNanosMax() / 1e9),
+                        violationCount == 0 ? "good" : violationCount + " VIOLATIONS"));
+        if (violationCount == 0) {
             if (result.revisions() < REVISIONS_MIN) {
                 say("          so few writes show little; is this machine overloaded?");
             }
             Folders.delete(folder(result.plan().number()));
             return;
         }
-        result.violations().first().stream().limit(3).forEach(each -> say(each.toString()));
+        result.violations().kept().stream().limit(3).forEach(each -> say(each.toString()));
         Path folder = folder(result.plan().number());
         Path page = folder.resolve("report.html");
         List<String> members =
                 IntStream.rangeClosed(1, result.plan().members())
                         .mapToObj(number -> "m" + number)
                         .toList();
-        String again = repeatCommand(result.plan(), length);
-        Files.writeString(page, new FailurePage(result, again, members).html());
+        String command = repeatCommand(result.plan(), length);
+        Files.writeString(page, new FailurePage(result, command, members).html());
         say("see %s for a timeline; data and logs are in the same folder".formatted(page));
-        say("the same faults again: " + again);
+        say("the same faults again: " + command);
     }
 
     /**
@@ -296,6 +298,6 @@ final class TortureCampaign {
     }
 
     private void say(String line) {
-        cleanup.say(line);
+        cleanup.printUnlessShuttingDown(line);
     }
 }

@@ -4,9 +4,9 @@ import dev.plinth.client.CallOptions;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.torture.automation.AutopilotCheck;
 import dev.plinth.lab.torture.automation.BackupCheck;
+import dev.plinth.lab.torture.availability.AvailabilityProber;
 import dev.plinth.lab.torture.availability.Connectivity;
 import dev.plinth.lab.torture.availability.Probe;
-import dev.plinth.lab.torture.availability.Prober;
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
 import dev.plinth.lab.torture.cluster.AutomationSettings;
 import dev.plinth.lab.torture.cluster.BackupFolder;
@@ -47,11 +47,17 @@ final class TortureRound {
 
     private static final int CLIENTS_MIN = 8;
 
-    /** How many further clients run the round's traffic, and change members after each call. */
-    private static final int ROAMERS = 6;
+    /**
+     * How many further clients run the round's traffic, and switch to another member after each
+     * call.
+     */
+    private static final int ROAMING_CLIENTS = 6;
 
-    /** How many clients run the {@code HandoverTraffic}. */
-    private static final int HANDOVER_CLIENTS = 4;
+    /**
+     * How many clients run the {@code CrossMemberTraffic}, which checks that one member serves what
+     * another has just acknowledged.
+     */
+    private static final int CROSS_MEMBER_CLIENTS = 4;
 
     /** A keyspace has fewer clients, so that several fit on a small machine. */
     private static final int KEYSPACE_CLIENTS_PER_MEMBER = 2;
@@ -72,27 +78,27 @@ final class TortureRound {
     private final ProcessReaper reaper;
     private final Consumer<String> progress;
     private final Violations violations = new Violations();
-    private final FaultLog disturbances = new FaultLog();
+    private final FaultLog faultLog = new FaultLog();
 
     /** The runs of all stores. The main store comes first. */
     private final List<StoreRun> stores = new ArrayList<>();
 
-    private final List<StoreRun.Verdict> verdicts = new ArrayList<>();
+    private final List<StoreRun.Statistics> storeStatistics = new ArrayList<>();
     private final SplittableRandom random;
     private List<String> voters = List.of();
     private List<Probe> probes = List.of();
-    private volatile long start = System.nanoTime();
+    private volatile long startNanos = System.nanoTime();
     private volatile boolean isStopping;
 
     /** An exception that shows a bug in this tool, not in a member; null if there was none. */
-    private volatile @Nullable RuntimeException failure;
+    private volatile @Nullable RuntimeException toolBug;
 
     /**
      * The outcome of a round.
      *
      * @param lateWrites number of writes that took effect after their client had been told that the
      *     outcome is unknown
-     * @param latestNanos the longest delay of such a write; the true one may be longer
+     * @param lateWriteNanosMax the longest delay of such a write; the true one may be longer
      */
     record Result(
             RoundPlan plan,
@@ -101,7 +107,7 @@ final class TortureRound {
             List<FaultLog.Disturbance> disturbances,
             Violations violations,
             int lateWrites,
-            long latestNanos,
+            long lateWriteNanosMax,
             List<Probe> probes,
             Connectivity connectivity) {}
 
@@ -111,15 +117,15 @@ final class TortureRound {
      * @param backupTool the path of {@code plinth}, with which the backup is restored; null for no
      *     backup
      * @param keyspaces null for none
-     * @param delayMax the longest delay that {@link LatencyJitter} gives a link between members;
-     *     zero to slow down neither links nor disks
+     * @param delayMax the longest delay that {@link LatencyJitter} adds to a link between members.
+     *     Zero turns off the slowdown of both links and disks
      * @param limitsDisks whether the speed of the disks changes too
      * @param rate steps per second of all clients of a store together; 0 for no limit
      */
     record Features(
             boolean hasAutopilot,
             @Nullable String backupTool,
-            @Nullable Keyspaces keyspaces,
+            @Nullable KeyspaceSettings keyspaces,
             Duration delayMax,
             boolean limitsDisks,
             int rate) {}
@@ -128,11 +134,11 @@ final class TortureRound {
      * The settings for the keyspaces that last for the whole round, and get traffic like the main
      * store.
      *
-     * @param trafficKinds each keyspace gets the kind that follows the previous store's in this
-     *     list
+     * @param trafficKinds assigned to the keyspaces round-robin, beginning after the main store's
+     *     kind
      * @param launcher the path of {@code plinth}
      */
-    record Keyspaces(int count, List<TrafficKind> trafficKinds, String launcher) {}
+    record KeyspaceSettings(int count, List<TrafficKind> trafficKinds, String launcher) {}
 
     TortureRound(
             RoundPlan plan,
@@ -156,7 +162,7 @@ final class TortureRound {
      * @throws IOException if the cluster does not start
      */
     Result run(List<MemberProgram> programs) throws IOException, InterruptedException {
-        Keyspaces wanted = features.keyspaces();
+        KeyspaceSettings keyspaceSettings = features.keyspaces();
         AutomationSettings automation =
                 new AutomationSettings(
                         features.hasAutopilot(),
@@ -166,23 +172,27 @@ final class TortureRound {
                         folder,
                         programs,
                         plan.replicas(),
-                        wanted == null ? 0 : wanted.count(),
+                        keyspaceSettings == null ? 0 : keyspaceSettings.count(),
                         plan.limits(),
                         automation,
-                        plan.smallDisk(),
+                        plan.smallDiskMember(),
                         plan.freezesDisks(),
                         plan.isSecure(),
                         features.limitsDisks() && programs.size() > 1,
                         reaper,
                         this::reportExit)) {
             voters = cluster.voters().stream().map(TortureMember::name).toList();
-            if (wanted == null) {
-                var _ = run(cluster, /* keyspaces= */ null, /* lasting= */ List.of());
+            if (keyspaceSettings == null) {
+                var _ =
+                        runAndCheck(
+                                cluster,
+                                /* keyspaces= */ null,
+                                /* longLivedKeyspaces= */ List.of());
             } else {
-                runWithKeyspaces(cluster, wanted);
+                runWithKeyspaces(cluster, keyspaceSettings);
             }
         }
-        RuntimeException failed = failure;
+        RuntimeException failed = toolBug;
         if (failed != null) {
             throw new IOException("a client of this tool failed: " + failed, failed);
         }
@@ -190,20 +200,21 @@ final class TortureRound {
     }
 
     private long now() {
-        return System.nanoTime() - start;
+        return System.nanoTime() - startNanos;
     }
 
-    private void runWithKeyspaces(TortureCluster cluster, Keyspaces wanted)
+    private void runWithKeyspaces(TortureCluster cluster, KeyspaceSettings settings)
             throws IOException, InterruptedException {
         try (KeyspaceRound keyspaces =
                 new KeyspaceRound(
-                        wanted.count(), cluster.members(), folder, violations, this::now)) {
+                        settings.count(), cluster.members(), folder, violations, this::now)) {
             // The check for leaks deletes the keyspaces, which would destroy the evidence of a
             // violation.
-            if (run(cluster, keyspaces, keyspaces.create()) && violations.count() == 0) {
+            if (runAndCheck(cluster, keyspaces, keyspaces.createLongLived())
+                    && violations.count() == 0) {
                 keyspaces.checkLeaks();
             }
-            keyspaces.checkLogs(disturbances);
+            keyspaces.checkLogs(faultLog);
             if (violations.count() > 0) {
                 keyspaces.keepEvidence();
             }
@@ -215,53 +226,59 @@ final class TortureRound {
      * Runs the traffic and the faults, and then all checks. Returns whether the cluster has
      * recovered.
      *
-     * @param lasting the keyspaces that get traffic for the whole round
+     * @param longLivedKeyspaces the keyspaces that get traffic for the whole round
      */
-    private boolean run(
-            TortureCluster cluster, @Nullable KeyspaceRound keyspaces, List<ActiveKeyspace> lasting)
+    private boolean runAndCheck(
+            TortureCluster cluster,
+            @Nullable KeyspaceRound keyspaces,
+            List<ActiveKeyspace> longLivedKeyspaces)
             throws IOException, InterruptedException {
-        start = System.nanoTime();
+        startNanos = System.nanoTime();
         StoreRun.Shared shared =
                 new StoreRun.Shared(
                         plan.limits(),
-                        disturbances,
+                        faultLog,
                         this::now,
                         new AtomicInteger(),
                         features.rate(),
-                        e -> failure = e);
-        List<StoreAccess> accesses = cluster.members().stream().map(TortureMember::main).toList();
+                        e -> toolBug = e);
+        List<StoreAccess> accesses =
+                cluster.members().stream().map(TortureMember::mainStore).toList();
         StoreRun main = new StoreRun(accesses, plan.trafficKind(), shared, violations, random);
         stores.add(main);
         boolean hasRecovered;
         try (BackupCheck backup = backupCheck(main.context(), cluster.automation());
-                Prober prober = new Prober(cluster.voters(), this::now, shared.onBug())) {
+                AvailabilityProber prober =
+                        new AvailabilityProber(cluster.voters(), this::now, shared.onBug())) {
             int clients = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * accesses.size());
-            watchMemory(
+            startMemoryChecks(
                     cluster,
                     main.traffic(),
                     /* callerCount= */ main.start(
-                            new StoreRun.ClientCounts(clients, ROAMERS, HANDOVER_CLIENTS)));
+                            new StoreRun.ClientCounts(
+                                    clients, ROAMING_CLIENTS, CROSS_MEMBER_CLIENTS)));
             if (keyspaces != null) {
-                startKeyspaces(keyspaces, lasting, shared);
+                startKeyspaces(keyspaces, longLivedKeyspaces, shared);
             }
             // Starting the clients can take seconds, which must not shift the schedule.
             long begin = now();
             prober.start(begin, begin + length.toNanos());
-            injectFaults(cluster, lasting, begin);
+            injectFaults(cluster, longLivedKeyspaces, begin);
             isStopping = true;
             stores.forEach(StoreRun::stop);
             if (keyspaces != null) {
                 keyspaces.stop();
             }
             probes = prober.finish();
-            hasRecovered = settle(cluster, keyspaces);
+            hasRecovered = awaitRecoveryAndCheck(cluster, keyspaces);
             if (hasRecovered) {
                 checkAutomation(main.context(), backup);
             }
         } finally {
             isStopping = true;
             stores.forEach(StoreRun::close);
-            // Close the keyspaces' accesses. Those of the main store belong to the members.
+            // Close the connections to the keyspaces. Each TortureMember closes its connection to
+            // the main store.
             stores.stream()
                     .skip(1)
                     .forEach(each -> each.context().members().forEach(StoreAccess::close));
@@ -270,28 +287,32 @@ final class TortureRound {
             // Writes may be refused for lack of space without a fault: in the main store because of
             // the autopilot's small quota, and in keyspaces because they refuse writes before a
             // small disk is full.
-            verdicts.add(
+            storeStatistics.add(
                     store.checkHistory(
                             store == main
                                     ? features.hasAutopilot()
-                                    : plan.smallDisk() != TortureCluster.NONE));
+                                    : plan.smallDiskMember() != TortureCluster.NONE));
         }
         return hasRecovered;
     }
 
     private void startKeyspaces(
-            KeyspaceRound keyspaces, List<ActiveKeyspace> lasting, StoreRun.Shared shared) {
-        Keyspaces wanted = Objects.requireNonNull(features.keyspaces());
-        List<TrafficKind> trafficKinds = wanted.trafficKinds();
-        for (ActiveKeyspace keyspace : lasting) {
+            KeyspaceRound keyspaces,
+            List<ActiveKeyspace> longLivedKeyspaces,
+            StoreRun.Shared shared) {
+        KeyspaceSettings settings = Objects.requireNonNull(features.keyspaces());
+        List<TrafficKind> trafficKinds = settings.trafficKinds();
+        for (ActiveKeyspace keyspace : longLivedKeyspaces) {
             List<StoreAccess> accesses =
-                    keyspace.members().stream().map(each -> each.access(keyspace.port())).toList();
+                    keyspace.members().stream()
+                            .map(each -> each.openStoreAccess(keyspace.port()))
+                            .toList();
             TrafficKind trafficKind =
                     trafficKinds.get(
                             (trafficKinds.indexOf(plan.trafficKind()) + stores.size())
                                     % trafficKinds.size());
             progress.accept(
-                    "          keyspace %s: %s".formatted(keyspace.name(), trafficKind.word()));
+                    "          keyspace %s: %s".formatted(keyspace.name(), trafficKind.cliName()));
             StoreRun store =
                     new StoreRun(
                             accesses,
@@ -305,9 +326,9 @@ final class TortureRound {
                             new StoreRun.ClientCounts(
                                     KEYSPACE_CLIENTS_PER_MEMBER * accesses.size(),
                                     /* roamers= */ 2,
-                                    /* handovers= */ 1));
+                                    /* crossMember= */ 1));
         }
-        keyspaces.start(wanted.launcher(), reaper, random.split(), shared.onBug());
+        keyspaces.start(settings.launcher(), reaper, random.split(), shared.onBug());
     }
 
     /**
@@ -326,7 +347,7 @@ final class TortureRound {
         try (LatencyJitter _ = new LatencyJitter(cluster, features.delayMax(), random.split())) {
             FaultRunner faults =
                     new FaultRunner(
-                            cluster, keyspaces, disturbances, violations, this::now, progress, end);
+                            cluster, keyspaces, faultLog, violations, this::now, progress, end);
             faults.run(plan.faults(), begin);
             long left = end - now();
             if (left > 0) {
@@ -351,7 +372,8 @@ final class TortureRound {
     private void checkAutomation(TrafficContext context, @Nullable BackupCheck backup)
             throws IOException, InterruptedException {
         if (features.hasAutopilot()) {
-            progress.accept("          autopilot: " + new AutopilotCheck(context).checkTurns());
+            progress.accept(
+                    "          autopilot: " + new AutopilotCheck(context).checkNoOverlaps());
         }
         if (backup != null) {
             progress.accept("          backup: " + backup.check());
@@ -362,7 +384,7 @@ final class TortureRound {
         violations.addAt(now(), "a member does not exit on its own", member + " did: " + log);
     }
 
-    private void watchMemory(TortureCluster cluster, Traffic traffic, int callerCount) {
+    private void startMemoryChecks(TortureCluster cluster, Traffic traffic, int callerCount) {
         for (TortureMember member : cluster.members()) {
             MemoryCheck check =
                     new MemoryCheck(
@@ -376,11 +398,11 @@ final class TortureRound {
                                             now(),
                                             "memory stays within its limits",
                                             member + ": " + text));
-            var _ = Thread.ofVirtual().start(() -> watchMemory(member, check));
+            var _ = Thread.ofVirtual().start(() -> sampleMemory(member, check));
         }
     }
 
-    private void watchMemory(TortureMember member, MemoryCheck check) {
+    private void sampleMemory(TortureMember member, MemoryCheck check) {
         try {
             while (!isStopping) {
                 Thread.sleep(features.rate() > 0 ? PACED_SAMPLE_MILLIS : SAMPLE_MILLIS);
@@ -399,35 +421,37 @@ final class TortureRound {
      * Waits until the stores serve again after the faults, and checks them. Returns whether all
      * have recovered, and their watchers have reported all changes.
      */
-    private boolean settle(TortureCluster cluster, @Nullable KeyspaceRound keyspaces)
+    private boolean awaitRecoveryAndCheck(TortureCluster cluster, @Nullable KeyspaceRound keyspaces)
             throws InterruptedException {
-        boolean isQuiet = true;
+        boolean hasRecovered = true;
         for (StoreRun store : stores) {
-            isQuiet &= store.awaitQuiet();
+            hasRecovered &= store.awaitRecovery();
         }
-        if (!isQuiet) {
+        if (!hasRecovered) {
             return false;
         }
         TrafficContext main = stores.getFirst().context();
         if (features.hasAutopilot()) {
-            new AutopilotCheck(main).awaitRoom();
+            new AutopilotCheck(main).awaitWritable();
         }
-        boolean isComplete = keyspaces == null || keyspaces.settle();
+        boolean isComplete = keyspaces == null || keyspaces.checkFinalState();
         for (StoreRun store : stores) {
             // Leaders move without a fault if the autopilot is on, and because the members spread
             // the leaders of keyspaces.
-            isComplete &= store.settle(features.hasAutopilot() || keyspaces != null);
+            isComplete &= store.checkFinalState(features.hasAutopilot() || keyspaces != null);
         }
-        checkReplicas(cluster, main);
+        checkReadReplicasStayLearners(cluster, main);
         return isComplete;
     }
 
-    private static void checkReplicas(TortureCluster cluster, TrafficContext context) {
+    private static void checkReadReplicasStayLearners(
+            TortureCluster cluster, TrafficContext context) {
         for (TortureMember replica : cluster.replicas()) {
             PlinthClient client =
-                    replica.client().with(CallOptions.DEFAULT.withDeadline(StoreRun.QUIET_LIMIT));
+                    replica.client()
+                            .with(CallOptions.DEFAULT.withDeadline(StoreRun.RECOVERY_TIMEOUT));
             if (!client.maintenance().status().isLearner()) {
-                context.broken("a replica is not promoted", replica + " has a vote");
+                context.reportViolation("a replica is not promoted", replica + " has a vote");
             }
         }
     }
@@ -435,13 +459,16 @@ final class TortureRound {
     private Result result() {
         return new Result(
                 plan,
-                verdicts.stream().flatMap(each -> each.operations().stream()).toList(),
-                verdicts.stream().mapToLong(StoreRun.Verdict::revisions).sum(),
-                disturbances.all(),
+                storeStatistics.stream().flatMap(each -> each.operations().stream()).toList(),
+                storeStatistics.stream().mapToLong(StoreRun.Statistics::revisions).sum(),
+                faultLog.all(),
                 violations,
-                verdicts.stream().mapToInt(StoreRun.Verdict::lateWrites).sum(),
-                verdicts.stream().mapToLong(StoreRun.Verdict::latestNanos).max().orElse(0),
+                storeStatistics.stream().mapToInt(StoreRun.Statistics::lateWrites).sum(),
+                storeStatistics.stream()
+                        .mapToLong(StoreRun.Statistics::lateWriteNanosMax)
+                        .max()
+                        .orElse(0),
                 probes,
-                new Connectivity(voters, disturbances.all()));
+                new Connectivity(voters, faultLog.all()));
     }
 }

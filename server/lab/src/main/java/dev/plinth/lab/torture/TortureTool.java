@@ -5,7 +5,7 @@ import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.torture.cluster.FreezableDisk;
 import dev.plinth.lab.torture.cluster.MemberProgram;
@@ -51,7 +51,7 @@ public final class TortureTool {
     /** Runs the command and ends the process. */
     public static void main(String[] words) {
         TortureTool tool = new TortureTool(Console.ofProcess(), System.getenv());
-        Runtime.getRuntime().halt(tool.run(ProcessWords.of(words)));
+        Runtime.getRuntime().halt(tool.run(RawProcessInput.arguments(words)));
     }
 
     private int run(List<String> words) {
@@ -86,12 +86,12 @@ public final class TortureTool {
                                 "keyspaces",
                                 0,
                                 "Keyspaces that get traffic too, while others come and go; adds the fault damage"),
-                        Flag.texts("traffic", words(TrafficKind.values()), "Kinds of traffic"),
+                        Flag.texts("traffic", joinNames(TrafficKind.values()), "Kinds of traffic"),
                         Flag.number(
                                 "rate",
                                 0,
                                 "Most steps of traffic per second and store, each of one or a few calls; 0 is no limit"),
-                        Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
+                        Flag.texts("faults", joinNames(Fault.Kind.values()), "Kinds of faults"),
                         Flag.text(
                                 "program",
                                 "",
@@ -118,21 +118,21 @@ public final class TortureTool {
                 .does(this::torture);
     }
 
-    private static String words(TrafficKind[] trafficKinds) {
-        return String.join(",", Arrays.stream(trafficKinds).map(TrafficKind::word).toList());
+    private static String joinNames(TrafficKind[] trafficKinds) {
+        return String.join(",", Arrays.stream(trafficKinds).map(TrafficKind::cliName).toList());
     }
 
-    private static String words(Fault.Kind[] kinds) {
-        return String.join(",", Arrays.stream(kinds).map(Fault.Kind::word).toList());
+    private static String joinNames(Fault.Kind[] kinds) {
+        return String.join(",", Arrays.stream(kinds).map(Fault.Kind::cliName).toList());
     }
 
     private void torture(ParsedFlags flags) throws ToolFailure {
         TortureCampaign.Settings settings = settings(flags);
         console.println("seed " + settings.seed());
-        boolean isGood;
+        boolean keptAllPromises;
         try (ProcessReaper reaper = new ProcessReaper()) {
             settings = withoutUnsupported(settings);
-            isGood =
+            keptAllPromises =
                     new TortureCampaign(settings, new ShutdownCleanup(reaper, console)).run(reaper);
         } catch (IOException e) {
             throw ToolFailure.of(e);
@@ -140,7 +140,7 @@ public final class TortureTool {
             Thread.currentThread().interrupt();
             throw ToolFailure.error("interrupted");
         }
-        if (!isGood) {
+        if (!keptAllPromises) {
             throw ToolFailure.silent(EXIT_PROMISE_BROKEN);
         }
     }
@@ -154,7 +154,7 @@ public final class TortureTool {
             throw ToolFailure.error("cannot make " + folder + ": " + e.getMessage());
         }
         MemberProgram program = program(flags);
-        List<MemberProgram> peers = peers(flags);
+        List<MemberProgram> otherPrograms = otherPrograms(flags);
         return new TortureCampaign.Settings(
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
@@ -162,26 +162,26 @@ public final class TortureTool {
                 Duration.ofNanos(flags.nanos("duration")),
                 Duration.ofNanos(flags.nanos("round-time")),
                 new RoundPlan.Choices(
-                        members(flags),
-                        replicas(flags, program, peers),
+                        clusterSizes(flags),
+                        replicaCount(flags, program, otherPrograms),
                         trafficKinds(flags),
                         faultKinds(flags),
                         flags.isOn("tls")),
                 features(flags, program, folder),
                 program,
-                peers,
+                otherPrograms,
                 folder,
                 flags.isOn("keep-going"),
-                planFlags(flags));
+                flagsToRepeatRound(flags));
     }
 
     private TortureRound.Features features(ParsedFlags flags, MemberProgram program, Path folder)
             throws ToolFailure {
-        if (flags.isOn("autopilot") && !program.has("--autopilot")) {
+        if (flags.isOn("autopilot") && !program.hasFlag("--autopilot")) {
             throw ToolFailure.error("--autopilot: the members' program does not have this flag");
         }
         boolean hasBackup = flags.isOn("backup");
-        if (hasBackup && (!program.has("--backup-url") || !flags.texts("peer").isEmpty())) {
+        if (hasBackup && (!program.hasFlag("--backup-url") || !flags.texts("peer").isEmpty())) {
             throw ToolFailure.error(
                     "--backup needs members that all have --backup-url, and so excludes --peer");
         }
@@ -194,7 +194,7 @@ public final class TortureTool {
                 hasBackup ? launcher() : null,
                 keyspaces(flags),
                 delayMax,
-                delayMax.isPositive() && canLimitDisks(folder),
+                delayMax.isPositive() && canThrottleDisks(folder),
                 count(flags, "rate"));
     }
 
@@ -206,7 +206,8 @@ public final class TortureTool {
         return (int) count;
     }
 
-    private TortureRound.@Nullable Keyspaces keyspaces(ParsedFlags flags) throws ToolFailure {
+    private TortureRound.@Nullable KeyspaceSettings keyspaces(ParsedFlags flags)
+            throws ToolFailure {
         long count = flags.number("keyspaces");
         if (count < 0 || count > 9) {
             throw ToolFailure.error("--keyspaces takes a number from 0 to 9");
@@ -217,10 +218,10 @@ public final class TortureTool {
         }
         return count == 0
                 ? null
-                : new TortureRound.Keyspaces((int) count, trafficKinds(flags), launcher());
+                : new TortureRound.KeyspaceSettings((int) count, trafficKinds(flags), launcher());
     }
 
-    private boolean canLimitDisks(Path folder) {
+    private boolean canThrottleDisks(Path folder) {
         try {
             TortureMember.newDiskLimit(folder).close();
             return true;
@@ -231,8 +232,9 @@ public final class TortureTool {
     }
 
     /**
-     * Returns the settings without the faults whose disks this machine cannot provide, or whose
-     * flag the members' program lacks.
+     * Returns the settings without the faults that cannot be injected, because this machine cannot
+     * provide a disk that fills up or hangs, or because the members' program has no {@code
+     * --take-over}.
      */
     private TortureCampaign.Settings withoutUnsupported(TortureCampaign.Settings settings)
             throws IOException {
@@ -244,9 +246,9 @@ public final class TortureTool {
             }
         }
         for (Fault.Kind kind : settings.choices().faults()) {
-            if (kind.takesOver() && !settings.program().has("--take-over")) {
+            if (kind.takesOver() && !settings.program().hasFlag("--take-over")) {
                 console.println(
-                        "skipping " + kind.word() + " because the program has no --take-over");
+                        "skipping " + kind.cliName() + " because the program has no --take-over");
                 supported = supported.without(kind);
             }
         }
@@ -258,10 +260,10 @@ public final class TortureTool {
      * skipped.
      */
     private boolean canProvideDisk(Fault.Kind kind, Path folder) throws IOException {
-        boolean isSmall = kind == Fault.Kind.FULL_DISK;
+        boolean needsSmallDisk = kind == Fault.Kind.FULL_DISK;
         Path trial = Files.createTempDirectory(folder, "trial-");
         try {
-            if (isSmall) {
+            if (needsSmallDisk) {
                 new SmallDisk(trial.resolve("disk"), /* keyspaces= */ 0).close();
             } else {
                 new FreezableDisk(trial.resolve("disk")).close();
@@ -271,8 +273,8 @@ public final class TortureTool {
             console.println(
                     "skipping %s because this machine cannot provide %s: %s"
                             .formatted(
-                                    kind.word(),
-                                    isSmall ? "a small disk" : "a disk that hangs",
+                                    kind.cliName(),
+                                    needsSmallDisk ? "a small disk" : "a disk that hangs",
                                     e.getMessage()));
             return false;
         } finally {
@@ -280,11 +282,8 @@ public final class TortureTool {
         }
     }
 
-    /**
-     * Returns the given flags that determine the plan besides the seed, as text for the command
-     * that repeats a round.
-     */
-    private static String planFlags(ParsedFlags flags) {
+    /** Formats the flags that a command needs, besides the seed, to repeat a round of this run. */
+    private static String flagsToRepeatRound(ParsedFlags flags) {
         StringBuilder text = new StringBuilder();
         for (String name : List.of("members", "traffic", "faults", "program", "peer")) {
             if (flags.isGiven(name)) {
@@ -305,7 +304,7 @@ public final class TortureTool {
         return text.toString();
     }
 
-    private static List<Integer> members(ParsedFlags flags) throws ToolFailure {
+    private static List<Integer> clusterSizes(ParsedFlags flags) throws ToolFailure {
         List<Integer> members = new ArrayList<>();
         for (String word : flags.texts("members")) {
             if (!word.matches("[1-9]")) {
@@ -316,18 +315,19 @@ public final class TortureTool {
         return members;
     }
 
-    private static int replicas(ParsedFlags flags, MemberProgram program, List<MemberProgram> peers)
+    private static int replicaCount(
+            ParsedFlags flags, MemberProgram program, List<MemberProgram> otherPrograms)
             throws ToolFailure {
         long replicas = flags.number("replicas");
         if (replicas < 0 || replicas > 9) {
             throw ToolFailure.error("--replicas takes a number from 0 to 9");
         }
-        if (replicas > 0 && !program.has("--replica")) {
+        if (replicas > 0 && !program.hasFlag("--replica")) {
             throw ToolFailure.error("--replicas: the members' program does not have --replica");
         }
-        for (MemberProgram peer : peers) {
-            if (replicas > 1 && !peer.has("--max-learners")) {
-                throw ToolFailure.error("--replicas: " + peer.name() + " allows only one learner");
+        for (MemberProgram other : otherPrograms) {
+            if (replicas > 1 && !other.hasFlag("--max-learners")) {
+                throw ToolFailure.error("--replicas: " + other.name() + " allows only one learner");
             }
         }
         return (int) replicas;
@@ -338,10 +338,11 @@ public final class TortureTool {
         for (String word : flags.texts("traffic")) {
             trafficKinds.add(
                     Arrays.stream(TrafficKind.values())
-                            .filter(trafficKind -> trafficKind.word().equals(word))
+                            .filter(trafficKind -> trafficKind.cliName().equals(word))
                             .findFirst()
-                            .orElseThrow(
-                                    () -> unknown("traffic", word, words(TrafficKind.values()))));
+                            .orElseThrow(() ->
+                                    unknownValueError(
+                                            "traffic", word, joinNames(TrafficKind.values()))));
         }
         return trafficKinds;
     }
@@ -354,10 +355,11 @@ public final class TortureTool {
             }
             kinds.add(
                     Arrays.stream(Fault.Kind.values())
-                            .filter(kind -> kind.word().equals(word))
+                            .filter(kind -> kind.cliName().equals(word))
                             .findFirst()
-                            .orElseThrow(
-                                    () -> unknown("faults", word, words(Fault.Kind.values()))));
+                            .orElseThrow(() ->
+                                    unknownValueError(
+                                            "faults", word, joinNames(Fault.Kind.values()))));
         }
         removeFaultUnlessOn("autopilot", flags.isOn("autopilot"), Fault.Kind.FLOOD, kinds, flags);
         removeFaultUnlessOn("backup", flags.isOn("backup"), Fault.Kind.BACKUP_OUTAGE, kinds, flags);
@@ -367,18 +369,18 @@ public final class TortureTool {
     }
 
     /**
-     * Removes a fault that needs a flag if that flag is off. Throws if the user has named the
-     * fault.
+     * Removes {@code kind} from {@code kinds} if the flag that it needs is off. Throws if the user
+     * has asked for that kind with {@code --faults}.
      */
     private static void removeFaultUnlessOn(
             String flag, boolean isOn, Fault.Kind kind, Set<Fault.Kind> kinds, ParsedFlags flags)
             throws ToolFailure {
         if (!isOn && kinds.remove(kind) && flags.isGiven("faults")) {
-            throw ToolFailure.error("--faults: %s needs --%s".formatted(kind.word(), flag));
+            throw ToolFailure.error("--faults: %s needs --%s".formatted(kind.cliName(), flag));
         }
     }
 
-    private static ToolFailure unknown(String flag, String word, String known) {
+    private static ToolFailure unknownValueError(String flag, String word, String known) {
         return ToolFailure.error(
                 "--%s: unknown value \"%s\"; expected one of %s".formatted(flag, word, known));
     }
@@ -386,7 +388,7 @@ public final class TortureTool {
     private MemberProgram program(ParsedFlags flags) throws ToolFailure {
         String command = flags.text("program");
         if (!command.isEmpty()) {
-            return probe("program", MemberProgram.words(command));
+            return probe("program", MemberProgram.splitCommand(command));
         }
         return probe("plinth", List.of(launcher(), "server"));
     }
@@ -401,17 +403,17 @@ public final class TortureTool {
     }
 
     /** Returns the other programs, such as etcd, that {@code --peer} names. */
-    private static List<MemberProgram> peers(ParsedFlags flags) throws ToolFailure {
-        List<MemberProgram> peers = new ArrayList<>();
+    private static List<MemberProgram> otherPrograms(ParsedFlags flags) throws ToolFailure {
+        List<MemberProgram> programs = new ArrayList<>();
         for (String word : flags.texts("peer")) {
             int equals = word.indexOf('=');
             if (equals <= 0 || equals == word.length() - 1) {
                 throw ToolFailure.error("--peer takes NAME=COMMAND, not \"" + word + "\"");
             }
             String command = word.substring(equals + 1);
-            peers.add(probe(word.substring(0, equals), MemberProgram.words(command)));
+            programs.add(probe(word.substring(0, equals), MemberProgram.splitCommand(command)));
         }
-        return peers;
+        return programs;
     }
 
     /** Runs a program to learn its flags and its version. */

@@ -31,7 +31,7 @@ final class ApiServerCalls {
     private static final int KEYS_PER_WRITER = 64;
     private static final int UPDATES_PER_KEY = 12;
     private static final int PAGE_KEYS = 500;
-    private static final int PAGES = 40;
+    private static final int LIST_CALLS = 40;
 
     private ApiServerCalls() {}
 
@@ -54,7 +54,7 @@ final class ApiServerCalls {
             // they run other code in a member.
             write(kv, WRITERS);
             write(kv, WRITERS + 1);
-            for (int i = 0; i < PAGES; i++) {
+            for (int i = 0; i < LIST_CALLS; i++) {
                 var _ = kv.range(Range.prefix(PREFIX).limit(PAGE_KEYS));
             }
             long revision = kv.range(Range.prefix(PREFIX).keysOnly()).header().revision();

@@ -27,9 +27,9 @@ final class TrainingLoad {
     private static final int JSON_LARGE_BYTES = 20_000;
 
     /** How often the rarer calls are made: a lease, a watch, a request in JSON and logins. */
-    private static final int SESSIONS = 2;
+    private static final int RARE_CALL_ROUNDS = 2;
 
-    private static final int START_LIMIT_SECONDS = 60;
+    private static final int START_TIMEOUT_SECONDS = 60;
 
     private TrainingLoad() {}
 
@@ -44,17 +44,20 @@ final class TrainingLoad {
         TlsConfig tls =
                 TlsConfig.trusting(certificate).identifiedBy(certificate, Path.of(arguments[1]));
         for (int i = 2; i < arguments.length; i += 2) {
-            load(arguments[i]);
+            runWorkloads(arguments[i]);
             ApiServerCalls.run(arguments[i + 1].split(",", -1), tls);
         }
         // Keyspaces are trained last and briefly, so that the profiles remain those of a cluster
         // without keyspaces.
-        int last = arguments.length - 2;
-        TrainingKeyspaces.run(arguments[last], arguments[last + 1].split(",", -1), tls);
+        int lastClusterArgument = arguments.length - 2;
+        TrainingKeyspaces.run(
+                arguments[lastClusterArgument],
+                arguments[lastClusterArgument + 1].split(",", -1),
+                tls);
         System.exit(0);
     }
 
-    private static void load(String endpoint) throws IOException, InterruptedException {
+    private static void runWorkloads(String endpoint) throws IOException, InterruptedException {
         Workload.Requests requests = Workload.Requests.of(KEYS, /* valueBytes= */ 256);
         ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
         // Make some puts with a deadline, because most clients set one and ClosedLoop does not.
@@ -62,7 +65,7 @@ final class TrainingLoad {
             var _ =
                     KVGrpc.newBlockingStub(channel)
                             .withWaitForReady()
-                            .withDeadlineAfter(START_LIMIT_SECONDS, TimeUnit.SECONDS)
+                            .withDeadlineAfter(START_TIMEOUT_SECONDS, TimeUnit.SECONDS)
                             .put(requests.put(i));
         }
         channel.shutdownNow();
@@ -74,7 +77,7 @@ final class TrainingLoad {
             loop.run(Workload.TXN, requests, /* clients= */ 32, READS);
             loop.run(Workload.TXN_10, requests, /* clients= */ 4, READS / 20);
         }
-        loadGateway(endpoint, requests);
+        runGatewayWorkload(endpoint, requests);
         try (WatchFanOut watchers =
                 new WatchFanOut(
                         endpoint,
@@ -82,10 +85,10 @@ final class TrainingLoad {
                         /* watchers= */ 100,
                         /* streams= */ 10,
                         /* connections= */ 2)) {
-            watchers.run(/* count= */ 100, requests.value(), /* watchers= */ 100);
+            watchers.putAndAwaitEvents(/* count= */ 100, requests.value(), /* watchers= */ 100);
         }
-        for (int i = 0; i < SESSIONS; i++) {
-            var _ = FirstRequests.of(endpoint, /* startMillis= */ 0);
+        for (int i = 0; i < RARE_CALL_ROUNDS; i++) {
+            var _ = FirstRequests.measure(endpoint, /* startMillis= */ 0);
         }
     }
 
@@ -93,9 +96,9 @@ final class TrainingLoad {
      * Trains the JSON gateway. Otherwise, a flood of JSON requests would begin in the interpreter,
      * and hold up all other calls.
      */
-    private static void loadGateway(String endpoint, Workload.Requests requests)
+    private static void runGatewayWorkload(String endpoint, Workload.Requests requests)
             throws IOException, InterruptedException {
-        Workload.Requests large = Workload.Requests.of(/* keySpace= */ 1, JSON_LARGE_BYTES);
+        Workload.Requests large = Workload.Requests.of(/* keyCount= */ 1, JSON_LARGE_BYTES);
         new JsonLoop(endpoint, "/v3/kv/put", large::put).run(/* clients= */ 1, JSON_CALLS / 30);
         new JsonLoop(endpoint, "/v3/kv/put", requests::put).run(JSON_CLIENTS, JSON_CALLS);
         new JsonLoop(

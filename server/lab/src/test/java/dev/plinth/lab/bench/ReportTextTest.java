@@ -22,7 +22,7 @@ class ReportTextTest {
 
     @Test
     void summaryHistogramAndDistribution() {
-        assertThat(new ReportText(false, false, 0).of(tenCalls()))
+        assertThat(new ReportText(false, false, 0).format(tenCalls()))
                 .isEqualTo(
                         """
 
@@ -65,7 +65,7 @@ class ReportTextTest {
         latencies.record(7 * SECOND + 1, 7 * SECOND + 1 + 4_000_000);
         assertThat(
                         new ReportText(false, true, 1000 * SECOND)
-                                .of(new Section("x", latencies, 3 * SECOND)))
+                                .format(new Section("x", latencies, 3 * SECOND)))
                 .endsWith(
                         """
 
@@ -80,19 +80,19 @@ class ReportTextTest {
     @Test
     void printsNoSummaryIfAllCallsFailed() {
         Latencies latencies = new Latencies();
-        latencies.failed("etcdserver: request timed out");
-        latencies.failed("etcdserver: request timed out");
-        assertThat(new ReportText(false, false, 0).of(new Section("x", latencies, SECOND)))
+        latencies.recordFailure("etcdserver: request timed out");
+        latencies.recordFailure("etcdserver: request timed out");
+        assertThat(new ReportText(false, false, 0).format(new Section("x", latencies, SECOND)))
                 .isEqualTo("\nError distribution:\n  [2]\tetcdserver: request timed out\n");
     }
 
     @Test
     void formatsNumbersLikeGo() {
-        assertThat(ReportText.shortest(0.0019)).isEqualTo("0.0019");
-        assertThat(ReportText.shortest(4991.5281)).isEqualTo("4991.5281");
-        assertThat(ReportText.shortest(0.00001234)).isEqualTo("1.234e-05");
-        assertThat(ReportText.shortest(1e21)).isEqualTo("1e+21");
-        assertThat(ReportText.shortest(100)).isEqualTo("100");
-        assertThat(ReportText.shortest(0)).isEqualTo("0");
+        assertThat(ReportText.withFewestDigits(0.0019)).isEqualTo("0.0019");
+        assertThat(ReportText.withFewestDigits(4991.5281)).isEqualTo("4991.5281");
+        assertThat(ReportText.withFewestDigits(0.00001234)).isEqualTo("1.234e-05");
+        assertThat(ReportText.withFewestDigits(1e21)).isEqualTo("1e+21");
+        assertThat(ReportText.withFewestDigits(100)).isEqualTo("100");
+        assertThat(ReportText.withFewestDigits(0)).isEqualTo("0");
     }
 }

@@ -3,7 +3,7 @@ package dev.plinth.lab.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.lab.compare.WatchUnderLists.Starvation;
+import dev.plinth.lab.compare.WatchUnderLists.RoundResult;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.server.harness.LoopbackPorts;
@@ -44,8 +44,8 @@ class StarvationIT {
             }
             try (WatchUnderLists load = new WatchUnderLists(server.endpoint(), httpEndpoint)) {
                 // Fails when an event is missing.
-                Starvation round = load.run(GRPC_LISTS, HTTP_LISTS, PUTS_PER_SECOND, 1);
-                assertThat(round.listsPerSecond()).isPositive();
+                RoundResult round = load.run(GRPC_LISTS, HTTP_LISTS, PUTS_PER_SECOND, 1);
+                assertThat(round.grpcListsPerSecond()).isPositive();
                 assertThat(round.httpListsPerSecond()).isPositive();
             }
             // A port of its own means that the other one serves no JSON.

@@ -36,8 +36,8 @@ class ConditionsTest {
 
     @Test
     void aTitleNamesOnlyWhatIsNotIdeal() {
-        assertThat(Conditions.IDEAL.title()).isEmpty();
-        assertThat(LIMITED.title())
+        assertThat(Conditions.IDEAL.titleSuffix()).isEmpty();
+        assertThat(LIMITED.titleSuffix())
                 .isEqualTo(", TLS, 0.5 cores each, 300 disk writes/s each, 2 ms apart");
     }
 
@@ -51,7 +51,8 @@ class ConditionsTest {
         Files.writeString(dir.resolve("sda/dev"), "8:0\n");
         Path device = Files.createSymbolicLink(dir.resolve("8:1"), partition);
 
-        List<String> command = ResourceLimits.create(mount, LIMITED, device).apply(List.of("etcd"));
+        List<String> command =
+                ResourceLimits.create(mount, LIMITED, device).wrapCommand(List.of("etcd"));
 
         assertThat(command).hasSize(5).endsWith("etcd");
         Path processes = Path.of(command.get(3));

@@ -80,11 +80,11 @@ final class Controllers {
             } catch (EtcdException.Unavailable | EtcdException.DeadlineExceeded _) {
                 continue;
             }
-            if (outcome.isDone()) {
+            if (outcome.succeeded()) {
                 counted.incrementAndGet();
                 return;
             }
-            seen = outcome.found();
+            seen = outcome.current();
         }
     }
 

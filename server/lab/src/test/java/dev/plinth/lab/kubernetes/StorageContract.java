@@ -121,20 +121,20 @@ abstract class StorageContract {
     @Test
     void aWriteNeedsTheObjectThatItIsBasedOn() {
         Bytes key = kind("configmaps").concat("one");
-        assertThat(storage.create(key, VALUE, 0).isDone()).isTrue();
+        assertThat(storage.create(key, VALUE, 0).succeeded()).isTrue();
         ObjectStorage.Outcome second = storage.create(key, Bytes.of("other"), 0);
-        assertThat(second.isDone()).isFalse();
-        KeyValue found = second.found().orElseThrow();
+        assertThat(second.succeeded()).isFalse();
+        KeyValue found = second.current().orElseThrow();
         assertThat(found.value()).isEqualTo(VALUE);
 
-        assertThat(update(found, Bytes.of("newer")).isDone()).isTrue();
-        assertThat(update(found, Bytes.of("late")).found())
+        assertThat(update(found, Bytes.of("newer")).succeeded()).isTrue();
+        assertThat(update(found, Bytes.of("late")).current())
                 .isEqualTo(storage.get(key))
                 .hasValueSatisfying(now -> assertThat(now.value()).isEqualTo(Bytes.of("newer")));
-        assertThat(storage.delete(key, found.modRevision()).isDone()).isFalse();
-        assertThat(storage.delete(key, storage.get(key).orElseThrow().modRevision()).isDone())
+        assertThat(storage.delete(key, found.modRevision()).succeeded()).isFalse();
+        assertThat(storage.delete(key, storage.get(key).orElseThrow().modRevision()).succeeded())
                 .isTrue();
-        assertThat(storage.delete(key, found.modRevision()).found()).isEmpty();
+        assertThat(storage.delete(key, found.modRevision()).current()).isEmpty();
     }
 
     @Test

@@ -214,7 +214,7 @@ class ClosedLoopTest {
                 });
         try (PacedPuts puts = new PacedPuts(endpoint, 10, SMALL.value())) {
             arrived.await();
-            assertThat(puts.nextPhase().millisAt(100)).isGreaterThan(190);
+            assertThat(puts.finishPhase().percentileMillis(100)).isGreaterThan(190);
         }
     }
 

@@ -61,7 +61,7 @@ class FirstWritesTest {
             writes.connect(endpoints, LIMIT);
             assertThat(calls).hasSizeGreaterThan(1).containsOnly("local read");
 
-            assertThat(writes.await(endpoints, System.nanoTime(), LIMIT).count()).isOne();
+            assertThat(writes.putAndAwaitAll(endpoints, System.nanoTime(), LIMIT).count()).isOne();
             assertThat(calls).contains("put");
         } finally {
             server.shutdownNow().awaitTermination();

@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class WatchEventCounterTest {
-    private static final class Sums implements WatchEventCounter.Tally {
+    private static final class Sums implements WatchEventCounter.Sink {
         final List<String> failures = new ArrayList<>();
         int created;
         int events;
@@ -49,8 +49,8 @@ class WatchEventCounterTest {
         for (int cut = 0; cut <= length; cut++) {
             Sums sums = new Sums();
             WatchEventCounter counter = new WatchEventCounter(sums);
-            counter.data(stream.slice(0, cut));
-            counter.data(stream.slice(cut, length - cut));
+            counter.onData(stream.slice(0, cut));
+            counter.onData(stream.slice(cut, length - cut));
             assertThat(sums.created).isEqualTo(1);
             assertThat(sums.events).isEqualTo(2);
             assertThat(sums.failures).containsExactly("the server canceled a watch");

@@ -176,7 +176,7 @@ class TortureIT {
             List<ProcessHandle> members = members();
             assertThat(members).hasSize(3);
             assertThat(
-                            Eventually.await(
+                            Eventually.awaitNoProblem(
                                     () -> waitsForFrozenDisk(members) ? null : "no write hangs"))
                     .isNull();
             process.destroyForcibly();

@@ -58,16 +58,16 @@ final class FlagPage {
     }
 
     private static String meaning(GoFlag flag) {
-        return switch (flag.standing()) {
-            case GoFlag.Standing.Active() ->
+        return switch (flag.status()) {
+            case GoFlag.Status.Active() ->
                     isOld(flag)
                             ? "See [the differences](../compatibility.md#server)."
                             : flag.help();
-            case GoFlag.Standing.Inert(String instead) ->
+            case GoFlag.Status.Inert(String instead) ->
                     (flag.help() + " Accepted without effect: " + instead + ".").strip();
-            case GoFlag.Standing.Ignored() -> "Ignored.";
-            case GoFlag.Standing.Alias(String current) -> "Sets `--" + current + "`.";
-            case GoFlag.Standing.GateAlias(String gate) -> "Sets the gate `" + gate + "`.";
+            case GoFlag.Status.Ignored() -> "Ignored.";
+            case GoFlag.Status.Alias(String current) -> "Sets `--" + current + "`.";
+            case GoFlag.Status.GateAlias(String gate) -> "Sets the gate `" + gate + "`.";
         };
     }
 

@@ -240,7 +240,7 @@ public final class Operator {
         ClusterView view = quorums.newest();
         for (SimulatedMember member : members) {
             if (member.isEnrolled()) {
-                if (view.removed().contains(member.memberId())
+                if (view.removedIds().contains(member.memberId())
                         && (dispensable.contains(member.memberId()) || isKnownRemoved(member))) {
                     member.retire();
                 }

@@ -35,10 +35,7 @@ public enum PlantedBug {
      * A restarted member relies on log entries that the previous process wrote but did not sync.
      */
     FOUND_LOG_NOT_SYNCED(
-            in(
-                    "dev.plinth.walio.Recovery",
-                    "makeDurableWhatIsRead",
-                    atStart(CodeBuilder::return_))),
+            in("dev.plinth.walio.Recovery", "syncSegments", atStart(CodeBuilder::return_))),
 
     /** A start installs a leader's snapshot whose mark in the log may not be durable. */
     SNAPSHOT_INSTALLED_BEFORE_MARK_IS_SYNCED(
@@ -48,7 +45,7 @@ public enum PlantedBug {
      * The database reports a consistent index that is one too low, so an entry is applied twice.
      */
     ENTRY_APPLIED_AGAIN_AFTER_RESTART(
-            in("dev.plinth.mvcc.backend.Backend", "seal", oneLess("consistentIndex"))),
+            in("dev.plinth.mvcc.backend.Backend", "takeFlushBatch", oneLess("consistentIndex"))),
 
     /** A watcher that reads history starts one revision too late. */
     EVENT_DROPPED_AT_RESUME(
@@ -66,11 +63,14 @@ public enum PlantedBug {
 
     /** Compaction deletes all but the first change of a transaction. */
     COMPACTION_LOSES_LIVE_KEY(
-            in("dev.plinth.mvcc.index.IndexReader", "contains", refusingLaterChanges())),
+            in("dev.plinth.mvcc.index.IndexReader", "containsRevision", refusingLaterChanges())),
 
     /** A read does not wait until the member has applied everything committed before it. */
     READ_BEFORE_APPLIED(
-            in("dev.plinth.server.replication.consensus.AppliedIndex", "await", notWaiting())),
+            in(
+                    "dev.plinth.server.replication.consensus.AppliedIndex",
+                    "whenReached",
+                    notWaiting())),
 
     /** A member that installs a leader's snapshot does not load its leases. */
     LEASES_OF_SNAPSHOT_FORGOTTEN(
@@ -90,13 +90,13 @@ public enum PlantedBug {
 
     /** A leader takes its own commit index as the read index, although followers may be ahead. */
     READ_AT_LEADERS_COMMIT_INDEX(
-            in("dev.plinth.raft.LeaderShortcuts", "declared", readAs("declared", 0))),
+            in("dev.plinth.raft.LeaderShortcuts", "declaredIndex", readAs("declaredIndex", 0))),
 
     /** A follower counts entries that it has not synced towards a commit. */
     FOLLOWER_COUNTS_BEFORE_SYNC(
             in(
                     "dev.plinth.raft.FollowerShortcuts",
-                    "storedInTerm",
+                    "storedIndexInTerm",
                     calling("storedIndex", "lastIndex"))),
 
     /** A leader lets followers commit early although a voter is dead or behind. */
@@ -121,7 +121,7 @@ public enum PlantedBug {
                     withResultOf("committedIndex", Long.MAX_VALUE))),
 
     /** Followers never serve a linearizable read. */
-    FOLLOWER_DROPS_READS(in("dev.plinth.raft.FollowerReads", "begin", returningTrue())),
+    FOLLOWER_DROPS_READS(in("dev.plinth.raft.FollowerReads", "tryBegin", returningTrue())),
 
     /** A leader whose disk hangs stays the leader. */
     HUNG_LEADER_STAYS(
@@ -166,26 +166,26 @@ public enum PlantedBug {
     FAILED_WRITE_PROPOSED_LATER(
             in(
                     "dev.plinth.server.replication.proposals.ProposalQueue",
-                    "mayEnter",
+                    "tryBeginAttempt",
                     returning("beginAttempt", 1).andThen(returning("isAwaited", 1))),
             in(
                     "dev.plinth.server.replication.proposals.ProposalQueue",
-                    "forgetLate",
+                    "dropAbandoned",
                     atStart(CodeBuilder::return_))),
 
     /** An up-to-date watcher that cannot take an event falls back to its last one, however old. */
     WATCHER_IN_STEP_GOES_BACK(
-            in("dev.plinth.mvcc.watch.WatchHub", "fallBehind", withoutWriteOf("next"))),
+            in("dev.plinth.mvcc.watch.WatchHub", "fallBehind", withoutWriteOf("nextRevision"))),
 
     /** A restarted member trusts the page cache for its log after a failed sync. */
-    LOST_LOG_PAGES_TRUSTED(in("dev.plinth.walio.Recovery", "makeDurableWhatIsRead", syncingOnly())),
+    LOST_LOG_PAGES_TRUSTED(in("dev.plinth.walio.Recovery", "syncSegments", syncingOnly())),
 
     /** A restarted member trusts the page cache for its database after a failed sync. */
     LOST_DATABASE_PAGES_TRUSTED(
             in(
                     "dev.plinth.pagestore.DatabaseOpening",
                     "open",
-                    withoutCallOf("makeFoundStateDurable"))),
+                    withoutCallOf("makeOpenedStateDurable"))),
 
     /** In a cluster, raft's turns write the log, as they do on a single member. */
     RAFT_TURN_WRITES_LOG(
@@ -242,14 +242,14 @@ public enum PlantedBug {
 
     /** A follower cuts the tail of its old log in memory, although it has installed a snapshot. */
     OLD_LOG_TRIMMED_AFTER_SNAPSHOT(
-            in(LogTruncator.class, "trim", readAs("restoredAt", 0)),
+            in(LogTruncator.class, "trim", readAs("lastRestoreIndex", 0)),
             in(LogTruncator.class, "dropUnneeded", returningAtRestoredIndex())),
 
     /** A member accepts entries however many bytes of them it has not applied yet. */
     BACKLOG_UNBOUNDED(
             in(
                     "dev.plinth.server.replication.proposals.ApplyBacklog",
-                    "appended",
+                    "onStorageAppend",
                     atStart(CodeBuilder::return_))),
 
     /** The leader drops forwarded writes for which its log has no room yet. */
@@ -268,11 +268,14 @@ public enum PlantedBug {
 
     /** A forwarded proposal enters the log in a later term, although its sender repeats it. */
     PROPOSAL_OUTLIVES_ITS_TERM(
-            in("dev.plinth.raft.TermProposal", "is", atStart(code -> code.iconst_0().ireturn()))),
+            in(
+                    "dev.plinth.raft.TermProposal",
+                    "isMarked",
+                    atStart(code -> code.iconst_0().ireturn()))),
 
     /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
     COMPACTION_OVERTAKES_SAVED_INDEX(
-            in("dev.plinth.mvcc.Compactor", "startScan", withoutCallOf("compacted"))),
+            in("dev.plinth.mvcc.Compactor", "startScan", withoutCallOf("onIndexCompacted"))),
 
     /** A save of the index keeps pieces that have changed. */
     SAVED_INDEX_KEEPS_OLD_PIECES(
@@ -280,7 +283,10 @@ public enum PlantedBug {
 
     /** A leader checks that the backup has a copy, and takes the changes since for granted. */
     BACKUP_TRUSTS_ITS_UPLOADS(
-            in("dev.plinth.server.backup.BackupVerifier", "prove", withSecondArgumentFor("follow")),
+            in(
+                    "dev.plinth.server.backup.BackupVerifier",
+                    "findRestorableState",
+                    withSecondArgumentFor("lastReachable")),
             in(
                     "dev.plinth.server.backup.WriterSession",
                     "requireLabel",
@@ -289,25 +295,25 @@ public enum PlantedBug {
     /** A leader builds on a copy that was made with another key. */
     BACKUP_TRUSTS_OTHER_KEYS(
             in("dev.plinth.server.backup.WriterSession", "hasOwnKeySince", returningTrue()),
-            in("dev.plinth.server.backup.BackupVerifier", "isReadable", returningTrue())),
+            in("dev.plinth.server.backup.BackupVerifier", "tryRead", returningTrue())),
 
     /** A new member refuses its own database if that does not have its addition yet. */
     NEW_MEMBER_REFUSES_EARLY_DATABASE(
             in(
                     "dev.plinth.server.state.storage.LogChecks",
-                    "requireOwner",
-                    returning("precede", 0))),
+                    "requireKnownLogOwner",
+                    returning("isDatabaseFromBeforeJoin", 0))),
 
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(
                     "dev.plinth.server.replication.consensus.RemovalShutdown",
                     "tick",
-                    readAs("removedNanos", Long.MIN_VALUE / 2)),
+                    readAs("timerStartNanos", Long.MIN_VALUE / 2)),
             in(
                     "dev.plinth.server.replication.consensus.Consensus$1",
-                    "connect",
-                    returning("isBegun", 0)));
+                    "updateConnections",
+                    returning("hasAppliedRemoval", 0)));
 
     /** A bytecode change to one method. */
     public record Change(String className, String method, CodeTransform code) {}
@@ -490,7 +496,7 @@ public enum PlantedBug {
         ClassDesc owner = ClassDesc.of(LogTruncator.class.getName());
         return atStart(code ->
                 code.aload(0)
-                        .getfield(owner, "restoredAt", ConstantDescs.CD_long)
+                        .getfield(owner, "lastRestoreIndex", ConstantDescs.CD_long)
                         .lload(1)
                         .lcmp()
                         .ifThen(Opcode.IFEQ, CodeBuilder::return_));

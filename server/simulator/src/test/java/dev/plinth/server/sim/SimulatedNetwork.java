@@ -261,7 +261,7 @@ public final class SimulatedNetwork {
         if (end != null && slots[other].wasAwakeAt(time.now())) {
             long member = memberIn(refusing);
             if (member != 0) {
-                slots[other].run(end.life, () -> end.receiver.ended(member));
+                slots[other].run(end.life, () -> end.receiver.processEnded(member));
             }
         }
         if (cut[refusing][other] && isFaulty) {
@@ -294,12 +294,12 @@ public final class SimulatedNetwork {
 
             @Override
             public void setMembers(ClusterView view) {
-                for (long id : view.removed()) {
+                for (long id : view.removedIds()) {
                     if (!end.removed.contains(id)) {
                         time.after(TOLD_REMOVED_NANOS, () -> tellRemoved(slot, end, id));
                     }
                 }
-                end.removed = view.removed();
+                end.removed = view.removedIds();
             }
 
             @Override
@@ -332,7 +332,7 @@ public final class SimulatedNetwork {
                 && !cut[to][from]
                 && slots[from].wasAwakeAt(time.now())) {
             long teller = memberIn(from);
-            slots[to].run(removed.life, () -> removed.receiver.removed(teller));
+            slots[to].run(removed.life, () -> removed.receiver.removalReportedBy(teller));
         }
         time.after(TOLD_REMOVED_NANOS, () -> tellRemoved(from, end, id));
     }
@@ -400,7 +400,7 @@ public final class SimulatedNetwork {
                 () -> {
                     sender.receiver.unreachable(message.to());
                     if (random.nextInt(WRONGLY_ENDED_ODDS) == 0) {
-                        sender.receiver.ended(message.to());
+                        sender.receiver.processEnded(message.to());
                     }
                     if (message.type() == MessageType.SNAP) {
                         sender.receiver.snapshotSent(message.to(), false);
@@ -419,7 +419,7 @@ public final class SimulatedNetwork {
                         slots[told].whenAwake(() -> {
                             boolean isReached = !cut[told][ended] && !cut[ended][told];
                             if (connected[told] == end && connected[ended] == null && isReached) {
-                                slots[told].run(end.life, () -> end.receiver.ended(member));
+                                slots[told].run(end.life, () -> end.receiver.processEnded(member));
                             }
                         }));
     }
@@ -611,7 +611,7 @@ public final class SimulatedNetwork {
                     Snapshot kept;
                     try {
                         incoming.write(ByteBuffer.wrap(body));
-                        kept = incoming.keep(snapshot);
+                        kept = incoming.persist(snapshot);
                     } catch (IOException e) {
                         incoming.discard();
                         return;

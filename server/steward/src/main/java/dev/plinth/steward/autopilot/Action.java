@@ -2,7 +2,7 @@ package dev.plinth.steward.autopilot;
 
 import java.util.Locale;
 
-/** The kinds of things that the autopilot does. */
+/** The kinds of actions of the autopilot, which does a member's routine maintenance. */
 enum Action {
     REPAIR,
     DEFRAGMENT,

@@ -12,24 +12,27 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Disarms the NOSPACE alarm when all members that report have room again. The alarm of a member
- * without a report stays, because nobody knows how full its database is. The exception is a learner
- * that does not respond, which raises the alarm again if it returns without room. An alarm that
- * names no member stays too, because only a person raises such an alarm.
+ * The autopilot's task that lifts (disarms) NOSPACE alarms once all responding members have room
+ * again.
+ *
+ * <p>If a member does not report its space, its alarm stays, because nobody knows how full its
+ * database is. But the alarm of an unresponsive learner is lifted: the learner raises it again if
+ * it returns without room. An alarm that names no member always stays, because only a person raises
+ * such an alarm.
  */
 final class AlarmLifting implements MaintenanceTask {
     /**
-     * The pause between two attempts. A single large write can raise the alarm again although there
-     * is room for others.
+     * The pause between two attempts, in autopilot intervals. It is needed because a single large
+     * write can raise the alarm again, although there is room for smaller writes.
      */
     private static final int PAUSE_INTERVALS = 10;
 
     private final AutopilotInterval interval;
     private final String quotaSetting;
-    private long notBefore;
+    private long nextAttemptAt;
 
     /**
-     * @param quotaSetting how messages name the setting that an operator raises to get more room
+     * @param quotaSetting the name of the quota's setting, for messages to the operator
      */
     AlarmLifting(AutopilotInterval interval, String quotaSetting) {
         this.quotaSetting = quotaSetting;
@@ -41,14 +44,15 @@ final class AlarmLifting implements MaintenanceTask {
         return Action.LIFT_NOSPACE;
     }
 
+    /** Returns whether this task may have work: some member has a NOSPACE alarm. */
     @Override
     public boolean observe(LocalState here, long now) {
-        return !here.alarmed(AlarmType.NOSPACE).isEmpty();
+        return !here.membersWithAlarm(AlarmType.NOSPACE).isEmpty();
     }
 
     @Override
     public @Nullable Plan plan(LocalState here, Survey survey, long now) {
-        if (here.alarmed(AlarmType.NOSPACE).isEmpty()) {
+        if (here.membersWithAlarm(AlarmType.NOSPACE).isEmpty()) {
             return null;
         }
         String obstacle = obstacle(here, survey, now);
@@ -56,17 +60,18 @@ final class AlarmLifting implements MaintenanceTask {
             return new Blocked(obstacle);
         }
         List<Long> liftableIds =
-                here.alarmed(AlarmType.NOSPACE).stream()
+                here.membersWithAlarm(AlarmType.NOSPACE).stream()
                         .filter(id ->
                                 id == here.selfId()
-                                        || survey.pilots().anyMatch(pilot -> pilot.memberId() == id)
+                                        || survey.autopilots()
+                                                .anyMatch(status -> status.memberId() == id)
                                         || isSilentLearner(id, survey)
                                         // The alarm of a member that has been removed is lifted
                                         // too.
                                         || (id != 0 && here.member(id) == null))
                         .toList();
         if (liftableIds.isEmpty()) {
-            long id = here.alarmed(AlarmType.NOSPACE).getFirst();
+            long id = here.membersWithAlarm(AlarmType.NOSPACE).getFirst();
             return new Blocked(
                     (id == 0
                                     ? "the alarm names no member"
@@ -84,6 +89,7 @@ final class AlarmLifting implements MaintenanceTask {
         return member != null && member.isLearner() && !new Safety(survey).isUp(member);
     }
 
+    /** Returns why no alarm can be lifted now; null if nothing prevents it. */
     private @Nullable String obstacle(LocalState here, Survey survey, long now) {
         DatabaseSpace space = here.space();
         if (!space.hasRoom()) {
@@ -98,15 +104,15 @@ final class AlarmLifting implements MaintenanceTask {
         if (!survey.hasQuorum()) {
             return Safety.NO_QUORUM;
         }
-        return survey.pilots()
-                .filter(pilot -> !pilot.hasRoom())
+        return survey.autopilots()
+                .filter(status -> !status.hasRoom())
                 .findFirst()
                 .map(full -> "member " + here.name(full.memberId()) + " has no room yet")
-                .orElse(now < notBefore ? "the last attempt was only a moment ago" : null);
+                .orElse(now < nextAttemptAt ? "the last attempt was only a moment ago" : null);
     }
 
     @Override
-    public void ended(boolean hasSucceeded, LocalState here, long now) {
-        notBefore = now + interval.times(PAUSE_INTERVALS);
+    public void onStepEnded(boolean hasSucceeded, LocalState here, long now) {
+        nextAttemptAt = now + interval.toNanos(PAUSE_INTERVALS);
     }
 }

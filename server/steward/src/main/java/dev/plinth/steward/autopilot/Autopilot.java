@@ -19,69 +19,72 @@ import org.jspecify.annotations.Nullable;
 /**
  * The reconciler for {@code --autopilot}. It asks each {@link MaintenanceTask} for its plan, and
  * passes the most urgent step to the steward, but only while the cluster is healthy and the
- * autopilot is not paused.
+ * autopilot is not paused. A task is <em>held</em> if it has work but may not act; the {@link
+ * AutopilotLog} records why.
  */
 public final class Autopilot implements Reconciler {
-    /** How long to wait after a survey that has led to nothing. */
+    /** How many of the autopilot's intervals to wait after a survey that has led to no step. */
     private static final int RETRY_INTERVALS = 2;
 
-    /** How long all other voters must have been connected before the autopilot acts. */
+    /**
+     * For how many intervals all other voters must have been connected before the autopilot acts.
+     */
     private static final int STEADY_INTERVALS = 5;
 
     /** The setting for the main store's quota, as it follows the word "raise" in messages. */
-    private static final String MAIN_QUOTA = "--quota-backend-bytes";
+    private static final String MAIN_QUOTA_HINT = "--quota-backend-bytes";
 
     /** The setting for a keyspace's quota, as it follows the word "raise" in messages. */
-    private static final String KEYSPACE_QUOTA = "the quota with plinth ctl keyspace update";
+    private static final String KEYSPACE_QUOTA_HINT = "the quota with plinth ctl keyspace update";
 
     private record Choice(MaintenanceTask task, MaintenanceTask.Act act) {}
 
     private final AutopilotInterval interval;
-    private final long priority;
+    private final long leaderPriority;
     private final AutopilotLog autopilotLog;
-    private final DiskSpeed disk = new DiskSpeed();
+    private final DiskSpeed diskSpeed = new DiskSpeed();
 
     /** The tasks, with the most urgent one first. */
     private final List<MaintenanceTask> tasks = new ArrayList<>();
 
     /** The tasks that the next survey is for. */
-    private final Set<MaintenanceTask> due = new HashSet<>();
+    private final Set<MaintenanceTask> dueTasks = new HashSet<>();
 
     /** The task and the step that {@link #decide} has last chosen; null if it chose none. */
     private @Nullable Choice choice;
 
     private boolean isActing;
-    private long observeAt;
-    private long surveyAt;
+    private long nextObserveAt;
+    private long nextSurveyAt;
 
     /**
-     * @param priority this member's {@code --leader-priority}
+     * @param leaderPriority this member's {@code --leader-priority}
      * @param wantsVote whether this member promotes itself if it is a learner
      */
     public Autopilot(
             AutopilotInterval interval,
-            long priority,
+            long leaderPriority,
             boolean wantsVote,
             Metrics metrics,
             Log log) {
         this.interval = interval;
-        this.priority = priority;
-        this.autopilotLog = new AutopilotLog(metrics, log, MAIN_QUOTA + " at all members");
+        this.leaderPriority = leaderPriority;
+        this.autopilotLog = new AutopilotLog(metrics, log, MAIN_QUOTA_HINT + " at all members");
         tasks.add(new Defragmenting(interval));
-        tasks.add(new AlarmLifting(interval, MAIN_QUOTA));
+        tasks.add(new AlarmLifting(interval, MAIN_QUOTA_HINT));
         if (wantsVote) {
             tasks.add(new Promotion(interval));
         }
         tasks.add(new QuotaWarning(interval, autopilotLog::warnCloseToQuota));
-        tasks.add(new LeaderPlacement(interval, priority, disk::typicalNanos));
+        tasks.add(new LeaderPlacement(interval, leaderPriority, diskSpeed::typicalNanos));
     }
 
     private Autopilot(AutopilotInterval interval, Metrics metrics, Log log) {
         this.interval = interval;
-        this.priority = 0;
-        this.autopilotLog = new AutopilotLog(metrics, log, KEYSPACE_QUOTA);
+        this.leaderPriority = 0;
+        this.autopilotLog = new AutopilotLog(metrics, log, KEYSPACE_QUOTA_HINT);
         tasks.add(new Defragmenting(interval));
-        tasks.add(new AlarmLifting(interval, KEYSPACE_QUOTA));
+        tasks.add(new AlarmLifting(interval, KEYSPACE_QUOTA_HINT));
         tasks.add(new QuotaWarning(interval, autopilotLog::warnCloseToQuota));
     }
 
@@ -94,103 +97,105 @@ public final class Autopilot implements Reconciler {
     }
 
     /** Counts a repair in the metrics. Call this if the member has started as the result of one. */
-    public void repaired() {
-        autopilotLog.repaired();
+    public void countRepair() {
+        autopilotLog.countRepair();
     }
 
     /** What this autopilot tells the others. Any thread. */
-    public Report.Pilot report(LocalState here) {
-        return new Report.Pilot(
+    public Report.AutopilotInfo report(LocalState here) {
+        return new Report.AutopilotInfo(
                 here.selfId(),
                 here.appliedIndex(),
                 here.space().hasRoom(),
-                priority,
-                disk.typicalNanos(),
-                here.isPaused() ? AutopilotStatus.State.PAUSED : AutopilotStatus.State.ACTIVE,
+                leaderPriority,
+                diskSpeed.typicalNanos(),
+                here.isAutopilotPaused()
+                        ? AutopilotStatus.State.PAUSED
+                        : AutopilotStatus.State.ACTIVE,
                 autopilotLog.notes());
     }
 
     @Override
     public boolean isDue(LocalState here, long now) {
-        if (now >= observeAt) {
-            observeAt = now + interval.times(1);
-            autopilotLog.setPaused(here.isPaused());
-            disk.sample(here.syncs(), here.syncsNanos());
+        if (now >= nextObserveAt) {
+            nextObserveAt = now + interval.toNanos(1);
+            autopilotLog.setPaused(here.isAutopilotPaused());
+            diskSpeed.sample(here.syncs(), here.syncsNanos());
             for (MaintenanceTask task : tasks) {
                 if (task.observe(here, now)) {
-                    due.add(task);
+                    dueTasks.add(task);
                 } else if (!task.keepsPlan(here)) {
-                    due.remove(task);
-                    autopilotLog.release(task.action());
+                    dueTasks.remove(task);
+                    autopilotLog.clearHold(task.action());
                 }
             }
         }
-        return !due.isEmpty() && !isActing && now >= surveyAt;
+        return !dueTasks.isEmpty() && !isActing && now >= nextSurveyAt;
     }
 
     @Override
     public Step decide(Survey survey, long now) {
-        String trouble = new Safety(survey).trouble(interval.times(STEADY_INTERVALS));
+        String healthProblem = new Safety(survey).healthProblem(interval.toNanos(STEADY_INTERVALS));
         choice = null;
-        for (MaintenanceTask task : tasks.stream().filter(due::contains).toList()) {
+        for (MaintenanceTask task : tasks.stream().filter(dueTasks::contains).toList()) {
             // A task that cannot act is only logged. The first one that can act gets the step.
             switch (task.plan(survey.here(), survey, now)) {
-                case null -> autopilotLog.release(task.action());
-                case MaintenanceTask.Blocked(String reason) when reason.equals(trouble) ->
-                        autopilotLog.waits(task.action(), reason);
+                case null -> autopilotLog.clearHold(task.action());
+                case MaintenanceTask.Blocked(String reason) when reason.equals(healthProblem) ->
+                        autopilotLog.heldByUnhealthyCluster(task.action(), reason);
                 case MaintenanceTask.Blocked(String reason) ->
-                        autopilotLog.holdsBack(task.action(), reason);
+                        autopilotLog.heldByOwnRule(task.action(), reason);
                 case MaintenanceTask.Act _ when isPaused(survey) ->
-                        autopilotLog.defers(
+                        autopilotLog.heldRoutinely(
                                 task.action(), "it is paused until plinth ctl autopilot resume");
-                case MaintenanceTask.Act _ when trouble != null ->
-                        autopilotLog.waits(task.action(), trouble);
+                case MaintenanceTask.Act _ when healthProblem != null ->
+                        autopilotLog.heldByUnhealthyCluster(task.action(), healthProblem);
                 case MaintenanceTask.Act act -> {
                     choice = new Choice(task, act);
                     return act.step();
                 }
             }
-            due.remove(task);
+            dueTasks.remove(task);
         }
         return new Step.Wait("");
     }
 
     /**
-     * Whether this member or any other voter reports a pause. A member that ran an earlier release
-     * when the pause began has skipped its entry.
+     * Whether this member or any other voter reports a pause. This member alone may not know: if it
+     * ran an earlier release when the pause began, it has skipped the pause's log entry.
      */
     private static boolean isPaused(Survey survey) {
-        return survey.here().isPaused()
-                || survey.votingPilots()
-                        .anyMatch(pilot -> pilot.state() == AutopilotStatus.State.PAUSED);
+        return survey.here().isAutopilotPaused()
+                || survey.voterAutopilots()
+                        .anyMatch(status -> status.state() == AutopilotStatus.State.PAUSED);
     }
 
     @Override
-    public void waits(String reason, long now) {
+    public void onWait(String reason, long now) {
         if (choice != null && !reason.isEmpty()) {
-            autopilotLog.defers(choice.act().action(), reason);
+            autopilotLog.heldRoutinely(choice.act().action(), reason);
         }
-        surveyAt = now + interval.times(choice == null ? RETRY_INTERVALS : 1);
+        nextSurveyAt = now + interval.toNanos(choice == null ? RETRY_INTERVALS : 1);
     }
 
     @Override
-    public void began(LocalState here) {
+    public void onStepBegan(LocalState here) {
         Choice taken = Objects.requireNonNull(choice);
         isActing = true;
-        taken.task().began(here);
+        taken.task().onStepBegan(here);
         autopilotLog.began(taken.act());
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, LocalState here, long now) {
+    public void onStepEnded(Step step, Outcome outcome, LocalState here, long now) {
         Choice taken = Objects.requireNonNull(choice);
         if (outcome.hasSucceeded()) {
-            autopilotLog.completed(taken.act(), outcome.text(), outcome.nanos());
+            autopilotLog.completed(taken.act(), outcome.text(), outcome.durationNanos());
         } else {
             autopilotLog.failed(taken.act(), outcome.text());
         }
-        taken.task().ended(outcome.hasSucceeded(), here, now);
+        taken.task().onStepEnded(outcome.hasSucceeded(), here, now);
         isActing = false;
-        due.clear();
+        dueTasks.clear();
     }
 }

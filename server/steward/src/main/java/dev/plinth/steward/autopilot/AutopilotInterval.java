@@ -5,8 +5,8 @@ package dev.plinth.steward.autopilot;
  * it.
  */
 public record AutopilotInterval(long intervalNanos) {
-    /** Returns the length of so many intervals, in nanoseconds. */
-    long times(long intervals) {
+    /** Returns the length of {@code intervals} intervals, in nanoseconds. */
+    long toNanos(long intervals) {
         return intervals * intervalNanos;
     }
 }

@@ -13,8 +13,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Logs and counts what the autopilot does, and keeps the notes about it for the member's report.
- * One thread.
+ * Logs and counts what the autopilot (the member's automatic maintenance) does. It also keeps short
+ * <em>notes</em> about that, for the report that the member gives to others. An action is <em>held
+ * back</em> if it is due but must wait. Not thread-safe.
  */
 final class AutopilotLog {
     private static final String HOLDS_BACK = "autopilot holds back";
@@ -27,23 +28,23 @@ final class AutopilotLog {
     private final Labeled<Counter> actions;
     private final Labeled<Counter> failures;
     private final Counter warnings;
-    private final Gauge waiting;
-    private final Gauge paused;
-    private final Labeled<Gauge> heldBack;
+    private final Gauge waitingGauge;
+    private final Gauge pausedGauge;
+    private final Labeled<Gauge> heldBackGauges;
 
-    private record Held(String reason, boolean isUnhealthy) {}
+    private record HoldReason(String reason, boolean isUnhealthy) {}
 
     /**
      * Why each action is held back. This is kept so that a reason is only logged when it changes.
      */
-    private final Map<Action, Held> held = new EnumMap<>(Action.class);
+    private final Map<Action, HoldReason> holdReasons = new EnumMap<>(Action.class);
 
     private boolean isPaused;
     private String latestActionNote = "";
     private volatile List<String> notes = List.of();
 
     /**
-     * @param quotaSetting how messages name the setting that an operator raises to get more room
+     * @param quotaSetting the name of the quota's setting, for messages to the operator
      */
     AutopilotLog(Metrics metrics, Log log, String quotaSetting) {
         this.quotaSetting = quotaSetting;
@@ -62,13 +63,13 @@ final class AutopilotLog {
                 metrics.counter(
                         "plinth_autopilot_quota_warnings_total",
                         "Warnings that the data is close to the quota.");
-        waiting =
+        waitingGauge =
                 metrics.gauge(
                         "plinth_autopilot_waiting",
                         "1 if the autopilot holds back an action because the cluster is not"
                                 + " healthy.");
-        paused = metrics.gauge("plinth_autopilot_paused", "1 if the autopilot is paused.");
-        heldBack =
+        pausedGauge = metrics.gauge("plinth_autopilot_paused", "1 if the autopilot is paused.");
+        heldBackGauges =
                 metrics.gauges(
                         "plinth_autopilot_held_back",
                         "1 if an action is due and the autopilot holds it back, for any reason.",
@@ -78,18 +79,19 @@ final class AutopilotLog {
             // series.
             var _ = actions.with(action.word());
             var _ = failures.with(action.word());
-            var _ = heldBack.with(action.word());
+            var _ = heldBackGauges.with(action.word());
         }
     }
 
     void began(MaintenanceTask.Act act) {
-        release(act.action());
+        clearHold(act.action());
         setLatest("is at work on " + act.action().word() + ": " + act.reason());
         log.info("autopilot acts", "action", act.action().word(), "reason", act.reason());
     }
 
     void completed(MaintenanceTask.Act act, String result, long nanos) {
-        // The result may contain keys, and anybody on the peer port can read the notes.
+        // Leave the result out of the note: it may contain keys, and anybody on the peer port can
+        // read the notes.
         setLatest("last action: " + act.action().word());
         actions.with(act.action().word()).increment();
         Object[] fields = {
@@ -113,46 +115,46 @@ final class AutopilotLog {
      * Counts the repair that has led to this start. It is not logged here, because the repair has
      * done that.
      */
-    void repaired() {
+    void countRepair() {
         actions.with(Action.REPAIR.word()).increment();
     }
 
     /** Notes that an action is due, but the cluster is not healthy. */
-    void waits(Action action, String trouble) {
-        if (hold(action, new Held(trouble, /* isUnhealthy= */ true))) {
+    void heldByUnhealthyCluster(Action action, String healthProblem) {
+        if (recordHoldReason(action, new HoldReason(healthProblem, /* isUnhealthy= */ true))) {
             log.warn(
                     "autopilot waits for a healthy cluster",
                     "action",
                     action.word(),
                     "reason",
-                    trouble);
+                    healthProblem);
         }
     }
 
     /** Notes that one of an action's own rules forbids it. */
-    void holdsBack(Action action, String reason) {
-        if (hold(action, new Held(reason, /* isUnhealthy= */ false))) {
+    void heldByOwnRule(Action action, String reason) {
+        if (recordHoldReason(action, new HoldReason(reason, /* isUnhealthy= */ false))) {
             log.warn(HOLDS_BACK, "action", action.word(), "reason", reason);
         }
     }
 
     /** Notes that an action waits for a reason that is no cause for concern. */
-    void defers(Action action, String reason) {
-        if (hold(action, new Held(reason, /* isUnhealthy= */ false))) {
+    void heldRoutinely(Action action, String reason) {
+        if (recordHoldReason(action, new HoldReason(reason, /* isUnhealthy= */ false))) {
             log.info(HOLDS_BACK, "action", action.word(), "reason", reason);
         }
     }
 
     /** Notes that an action no longer waits, because it begins or is no longer due. */
-    void release(Action action) {
-        if (held.remove(action) != null) {
+    void clearHold(Action action) {
+        if (holdReasons.remove(action) != null) {
             updateGaugesAndNotes();
         }
     }
 
     /** Records why an action waits, and returns whether the reason is new. */
-    private boolean hold(Action action, Held why) {
-        boolean isNew = !why.equals(held.put(action, why));
+    private boolean recordHoldReason(Action action, HoldReason why) {
+        boolean isNew = !why.equals(holdReasons.put(action, why));
         if (isNew) {
             updateGaugesAndNotes();
         }
@@ -162,12 +164,12 @@ final class AutopilotLog {
     void setPaused(boolean isPausedNow) {
         if (isPausedNow != isPaused) {
             isPaused = isPausedNow;
-            paused.set(isPaused ? 1 : 0);
+            pausedGauge.set(isPaused ? 1 : 0);
             log.info(isPaused ? "autopilot is paused" : "autopilot is resumed");
         }
     }
 
-    /** What this member does, has last done, and holds back. Any thread. */
+    /** Notes on the current or last action, and on the actions that are held back. Any thread. */
     List<String> notes() {
         return notes;
     }
@@ -178,11 +180,11 @@ final class AutopilotLog {
     }
 
     private void updateGaugesAndNotes() {
-        waiting.set(held.values().stream().anyMatch(Held::isUnhealthy) ? 1 : 0);
+        waitingGauge.set(holdReasons.values().stream().anyMatch(HoldReason::isUnhealthy) ? 1 : 0);
         List<String> all = new ArrayList<>();
         for (Action action : Action.values()) {
-            Held why = held.get(action);
-            heldBack.with(action.word()).set(why == null ? 0 : 1);
+            HoldReason why = holdReasons.get(action);
+            heldBackGauges.with(action.word()).set(why == null ? 0 : 1);
             if (why != null) {
                 all.add(AutopilotStatus.HOLDS_BACK + action.word() + ": " + why.reason());
             }

@@ -15,13 +15,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects the state of all members' autopilots, even if this member runs no autopilot. It needs no
- * quorum. Any thread.
- *
- * @param own this member's report
+ * Collects the state of all members' autopilots, which do routine maintenance. It works even if
+ * this member runs no autopilot, and needs no quorum. Any thread.
  */
 public record AutopilotOverview(
-        Supplier<LocalState> localState, Supplier<Report> own, Peers peers) {
+        Supplier<LocalState> localState, Supplier<Report> ownReport, Peers peers) {
 
     /** Asks all members for their reports, and completes with their states, sorted by name. */
     public CompletionStage<List<AutopilotStatus.Member>> members() {
@@ -34,28 +32,29 @@ public record AutopilotOverview(
                                         describe(
                                                 each,
                                                 each.id() == here.selfId()
-                                                        ? own.get()
+                                                        ? ownReport.get()
                                                         : reports.at(each.peerUrls())))
                                 .toList());
     }
 
     private static AutopilotStatus.Member describe(ClusterMember member, @Nullable Report report) {
         String id = MemberIds.text(member.id());
+        // A foreign member responds, but has no report, for example because it runs etcd.
         AutopilotStatus.State stateWithoutReport =
                 report instanceof Report.Foreign
                         ? AutopilotStatus.State.OFF
                         : AutopilotStatus.State.UNREACHABLE;
         if (report instanceof Report.Running running && running.memberId() == member.id()) {
-            Report.Pilot pilot = running.pilot();
+            Report.AutopilotInfo autopilot = running.autopilot();
             List<String> notes = new ArrayList<>();
-            running.waits().forEach(wait -> notes.add(AutopilotStatus.WAITS + wait));
-            if (pilot != null) {
-                notes.addAll(pilot.notes());
+            running.waitReasons().forEach(wait -> notes.add(AutopilotStatus.WAITS + wait));
+            if (autopilot != null) {
+                notes.addAll(autopilot.notes());
             }
             return new AutopilotStatus.Member(
                     id,
                     member.name(),
-                    pilot == null ? AutopilotStatus.State.OFF : pilot.state(),
+                    autopilot == null ? AutopilotStatus.State.OFF : autopilot.state(),
                     notes);
         }
         return new AutopilotStatus.Member(id, member.name(), stateWithoutReport, List.of());

@@ -38,12 +38,12 @@ public final class AutopilotService {
         member.serve(InsightCalls.AUTOPILOT_PAUSE, (_, call) -> service.pause(call));
         member.serve(
                 InsightCalls.AUTOPILOT_RESUME,
-                (_, call) -> service.propose(AlarmStore.autopilotResume(), call));
+                (_, call) -> service.propose(AlarmStore.autopilotResumeRequest(), call));
     }
 
     private void pause(UnaryCall call) {
         Instant now = Instant.ofEpochMilli(context.measurements().clock().wallMillis());
-        propose(AlarmStore.autopilotPause(now), call);
+        propose(AlarmStore.autopilotPauseRequest(now), call);
     }
 
     private void propose(AlarmRequest change, UnaryCall call) {

@@ -11,16 +11,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Defragments this member's database: at once if the file is close to the quota, and otherwise when
- * much of it has been free for a long time. Space that a compaction frees and writes soon fill
- * again is left alone.
+ * much of it has been free for a long time. Space that is only free between a compaction and the
+ * next writes does not trigger a defragmentation.
  *
- * <p>Pages that a compaction has left half empty count as used, and only an attempt shows what
- * merging them gives. So after a compaction, a file that is close to the quota is defragmented as a
- * <em>trial</em>.
+ * <p>Pages that a compaction has left half empty count as used, so only a defragmentation shows how
+ * much merging them frees. After a compaction, a file that is close to the quota is therefore
+ * defragmented without a known gain, as a <em>trial</em>.
  *
  * <p>A file is <em>sparse</em> if a defragmentation would free at least a third of it and 64 MiB.
  * It is <em>tight</em> if it takes most of the quota, and <em>full</em> if it has no room while a
- * NOSPACE alarm is active. Times count in autopilot intervals.
+ * NOSPACE alarm is active. Names that end in "intervals" count multiples of the {@link
+ * AutopilotInterval}.
  */
 final class Defragmenting implements MaintenanceTask {
     private static final long NEVER = Long.MAX_VALUE;
@@ -40,18 +41,18 @@ final class Defragmenting implements MaintenanceTask {
 
     private final AutopilotInterval interval;
     private long sparseSince = NEVER;
-    private long notBefore;
+    private long nextAttemptAt;
     private long usedBytesAfterLastAttempt;
     private long pauseIntervals = PAUSE_INTERVALS;
 
     /** The revision of the last compaction that had finished when the last attempt began. */
-    private long triedCompaction;
+    private long compactRevisionAtLastAttempt;
 
     /** The earliest time for a trial on a full file after a new compaction. */
-    private long fullTrialAt;
+    private long nextFullFileTrialAt;
 
     /** The earliest time for any other trial. */
-    private long routineTrialAt;
+    private long nextRoutineTrialAt;
 
     Defragmenting(AutopilotInterval interval) {
         this.interval = interval;
@@ -69,41 +70,44 @@ final class Defragmenting implements MaintenanceTask {
             // Much was deleted, so earlier attempts say nothing about the next one.
             usedBytesAfterLastAttempt = 0;
             pauseIntervals = PAUSE_INTERVALS;
-            notBefore = now;
+            nextAttemptAt = now;
         }
         return isUrgent(here) || isDue(here, now) || isWorthATrial(here, now);
     }
 
     private boolean isWorthATrial(LocalState here, long now) {
         DatabaseSpace space = here.space();
-        boolean hasNewCompaction = here.compactedRevision() > triedCompaction;
-        if (!space.hasRoom() && !here.alarmed(AlarmType.NOSPACE).isEmpty()) {
+        boolean hasNewCompaction = here.compactedRevision() > compactRevisionAtLastAttempt;
+        if (!space.hasRoom() && !here.membersWithAlarm(AlarmType.NOSPACE).isEmpty()) {
             return hasNewCompaction
-                    ? now >= fullTrialAt
-                    : here.compactedRevision() > 0 && now >= routineTrialAt;
+                    ? now >= nextFullFileTrialAt
+                    : here.compactedRevision() > 0 && now >= nextRoutineTrialAt;
         }
         return hasNewCompaction
-                && now >= routineTrialAt
+                && now >= nextRoutineTrialAt
                 && space.percentOfQuota(space.fileBytes()) >= TIGHT_PERCENT;
     }
 
     private boolean isDue(LocalState here, long now) {
-        return now >= notBefore
-                && (isUrgent(here) || now - interval.times(SPARSE_INTERVALS) >= sparseSince);
+        return now >= nextAttemptAt
+                && (isUrgent(here) || now - interval.toNanos(SPARSE_INTERVALS) >= sparseSince);
     }
 
     private static boolean isSparse(DatabaseSpace space) {
         return space.reclaimableBytes() >= Math.max(SPARSE_BYTES_MIN, space.fileBytes() / 3);
     }
 
+    /** Whether a defragmentation would give a full file room, or free enough of a tight one. */
     private static boolean isUrgent(LocalState here) {
         DatabaseSpace space = here.space();
-        DatabaseSpace after =
+        DatabaseSpace afterDefrag =
                 new DatabaseSpace(
                         space.fileBytes() - space.reclaimableBytes(),
                         space.usedBytes(),
                         space.quotaBytes());
-        if (!here.alarmed(AlarmType.NOSPACE).isEmpty() && !space.hasRoom() && after.hasRoom()) {
+        if (!here.membersWithAlarm(AlarmType.NOSPACE).isEmpty()
+                && !space.hasRoom()
+                && afterDefrag.hasRoom()) {
             return true;
         }
         return space.percentOfQuota(space.fileBytes()) >= TIGHT_PERCENT
@@ -118,7 +122,7 @@ final class Defragmenting implements MaintenanceTask {
                     ? new Blocked(
                             "the last attempt failed or freed too little, perhaps because a"
                                     + " snapshot was being saved; it tries again "
-                                    + GoDuration.format(interval.times(pauseIntervals))
+                                    + GoDuration.format(interval.toNanos(pauseIntervals))
                                     + " after that one")
                     : null;
         }
@@ -143,20 +147,22 @@ final class Defragmenting implements MaintenanceTask {
     }
 
     @Override
-    public void began(LocalState here) {
-        triedCompaction = here.compactedRevision();
+    public void onStepBegan(LocalState here) {
+        compactRevisionAtLastAttempt = here.compactedRevision();
     }
 
     @Override
-    public void ended(boolean hasSucceeded, LocalState here, long now) {
+    public void onStepEnded(boolean hasSucceeded, LocalState here, long now) {
         // A snapshot that is being saved keeps its pages, so an attempt may free nothing.
         boolean hasHelped = hasSucceeded && !isUrgent(here) && !isSparse(here.space());
         pauseIntervals =
                 hasHelped ? PAUSE_INTERVALS : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
-        notBefore = now + interval.times(pauseIntervals);
-        fullTrialAt = hasSucceeded ? now + interval.times(PAUSE_INTERVALS) : notBefore;
-        routineTrialAt = now + interval.times(TRIAL_INTERVALS);
-        triedCompaction = hasSucceeded ? triedCompaction : 0;
+        nextAttemptAt = now + interval.toNanos(pauseIntervals);
+        nextFullFileTrialAt =
+                hasSucceeded ? now + interval.toNanos(PAUSE_INTERVALS) : nextAttemptAt;
+        nextRoutineTrialAt = now + interval.toNanos(TRIAL_INTERVALS);
+        // After a failure, the same compaction justifies another trial.
+        compactRevisionAtLastAttempt = hasSucceeded ? compactRevisionAtLastAttempt : 0;
         sparseSince = NEVER;
         usedBytesAfterLastAttempt = here.space().usedBytes();
     }

@@ -14,19 +14,19 @@ final class DiskSpeed {
 
     private final long[] averages = new long[SAMPLES];
     private long sampleCount;
-    private long lastSyncs;
-    private long lastNanos;
+    private long lastSyncCount;
+    private long lastTotalNanos;
     private volatile long typicalNanos;
 
     /** Adds a sample, from the number and total duration of the syncs since the member's start. */
-    void sample(long syncs, long syncsNanos) {
-        if (syncs == lastSyncs) {
+    void sample(long syncCount, long totalNanos) {
+        if (syncCount == lastSyncCount) {
             return;
         }
         averages[(int) (sampleCount++ % SAMPLES)] =
-                Math.max(1, (syncsNanos - lastNanos) / (syncs - lastSyncs));
-        lastSyncs = syncs;
-        lastNanos = syncsNanos;
+                Math.max(1, (totalNanos - lastTotalNanos) / (syncCount - lastSyncCount));
+        lastSyncCount = syncCount;
+        lastTotalNanos = totalNanos;
         if (sampleCount >= SAMPLES_MIN) {
             long[] sorted = Arrays.copyOf(averages, (int) Math.min(sampleCount, SAMPLES));
             Arrays.sort(sorted);

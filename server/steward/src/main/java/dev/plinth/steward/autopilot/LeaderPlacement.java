@@ -15,20 +15,26 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets the leader hand over to a voter with a higher priority or a much faster disk.
+ * Transfers the leadership to a voter with a higher priority or a much faster disk. Constants that
+ * end in {@code _INTERVALS} count the autopilot's intervals ({@link AutopilotInterval}).
  *
- * <p>Three rules prevent flapping. A leader stays for a while before it looks for another. A member
- * with a somewhat slow disk is not chosen as the successor, but the disk of a leader must be twice
- * as slow as that before it hands over. And a member that has lost the leadership, for whatever
- * reason, waits before it gets it back, twice as long each time. Every member keeps that count
- * about all others, so the count survives a restart of the member that it is about.
+ * <p>Three rules prevent flapping:
+ *
+ * <ul>
+ *   <li>A new leader stays for a while before it looks for a successor.
+ *   <li>Only a very slow disk makes a leader hand over. The thresholds at which a slow disk rules
+ *       out a successor are half as high.
+ *   <li>A member that has lost the leadership, for whatever reason, is not chosen during a backoff,
+ *       which doubles with each loss. The other members count its losses, so its restart does not
+ *       reset the count.
+ * </ul>
  */
 final class LeaderPlacement implements MaintenanceTask {
     /** How long a new leader stays, and how long its successor must have been connected. */
     private static final int STEADY_INTERVALS = 60;
 
     /** The time between two searches for a better leader. */
-    private static final int LOOK_INTERVALS = 10;
+    private static final int SEARCH_INTERVALS = 10;
 
     /** How long a member cannot be the successor after its first loss of the leadership. */
     private static final int BACKOFF_INTERVALS = 120;
@@ -39,34 +45,34 @@ final class LeaderPlacement implements MaintenanceTask {
     private static final int FORGET_INTERVALS = 86_400;
 
     /**
-     * A leader's disk is slow if a sync takes this long, and {@link #SLOW_FACTOR} times as long as
-     * at another voter.
+     * A leader's disk is slow if a sync takes this long, and {@link #SLOW_LEADER_FACTOR} times as
+     * long as at another voter.
      */
-    private static final long SLOW_NANOS = 20_000_000;
+    private static final long SLOW_LEADER_NANOS = 20_000_000;
 
-    private static final int SLOW_FACTOR = 4;
+    private static final int SLOW_LEADER_FACTOR = 4;
 
     /**
-     * A voter is not chosen if its sync takes this long, and {@link #DOUBTFUL_FACTOR} times as long
-     * as at the fastest voter.
+     * A voter is not chosen if its sync takes this long, and {@link #SLOW_SUCCESSOR_FACTOR} times
+     * as long as at the fastest voter.
      */
-    private static final long DOUBTFUL_NANOS = SLOW_NANOS / 2;
+    private static final long SLOW_SUCCESSOR_NANOS = SLOW_LEADER_NANOS / 2;
 
-    private static final int DOUBTFUL_FACTOR = SLOW_FACTOR / 2;
+    private static final int SLOW_SUCCESSOR_FACTOR = SLOW_LEADER_FACTOR / 2;
 
-    private static final Comparator<Report.Pilot> WORST_FIRST =
-            Comparator.comparingLong(Report.Pilot::priority)
-                    .thenComparing(Report.Pilot::syncNanos, Comparator.reverseOrder());
+    private static final Comparator<Report.AutopilotInfo> WORST_FIRST =
+            Comparator.comparingLong(Report.AutopilotInfo::priority)
+                    .thenComparing(Report.AutopilotInfo::syncNanos, Comparator.reverseOrder());
 
     /** A member's latest loss of the leadership, and how often its backoff has doubled. */
-    private record Loss(long at, int doublings) {}
+    private record Loss(long atNanos, int doublings) {}
 
     private final AutopilotInterval interval;
     private final long priority;
     private final LongSupplier syncNanos;
     private final Map<Long, Loss> losses = new HashMap<>();
     private long leaderId;
-    private long notBefore;
+    private long nextSearchNanos;
 
     /**
      * @param syncNanos how long a sync of this member's log typically takes; 0 while that is
@@ -83,6 +89,9 @@ final class LeaderPlacement implements MaintenanceTask {
         return Action.MOVE_LEADER;
     }
 
+    /**
+     * Tracks changes of the leader. Returns whether this member should now search for a successor.
+     */
     @Override
     public boolean observe(LocalState here, long now) {
         if (here.leaderId() != 0 && here.leaderId() != leaderId) {
@@ -90,17 +99,20 @@ final class LeaderPlacement implements MaintenanceTask {
                 recordLoss(leaderId, now);
             }
             leaderId = here.leaderId();
-            notBefore = now + interval.times(STEADY_INTERVALS);
+            nextSearchNanos = now + interval.toNanos(STEADY_INTERVALS);
         }
-        if (here.leaderId() != here.selfId() || here.otherVoters().isEmpty() || now < notBefore) {
+        if (here.leaderId() != here.selfId()
+                || here.otherVoters().isEmpty()
+                || now < nextSearchNanos) {
             return false;
         }
-        notBefore = now + interval.times(LOOK_INTERVALS);
+        nextSearchNanos = now + interval.toNanos(SEARCH_INTERVALS);
         return true;
     }
 
     private void recordLoss(long id, long now) {
-        losses.values().removeIf(loss -> now - loss.at() >= interval.times(FORGET_INTERVALS));
+        losses.values()
+                .removeIf(loss -> now - loss.atNanos() >= interval.toNanos(FORGET_INTERVALS));
         Loss last = losses.get(id);
         int doublings = last == null ? 0 : Math.min(last.doublings() + 1, BACKOFF_DOUBLINGS_MAX);
         losses.put(id, new Loss(now, doublings));
@@ -111,56 +123,58 @@ final class LeaderPlacement implements MaintenanceTask {
         if (here.leaderId() != here.selfId()) {
             return null;
         }
-        long ownNanos = syncNanos.getAsLong();
-        List<Report.Pilot> voters = survey.votingPilots().toList();
+        long ownSyncNanos = syncNanos.getAsLong();
+        List<Report.AutopilotInfo> voters = survey.voterAutopilots().toList();
         long fastest =
                 voters.stream()
-                        .mapToLong(Report.Pilot::syncNanos)
+                        .mapToLong(Report.AutopilotInfo::syncNanos)
                         .filter(nanos -> nanos > 0)
-                        .reduce(ownNanos > 0 ? ownNanos : Long.MAX_VALUE, Math::min);
-        List<Report.Pilot> better =
+                        .reduce(ownSyncNanos > 0 ? ownSyncNanos : Long.MAX_VALUE, Math::min);
+        List<Report.AutopilotInfo> candidates =
                 voters.stream()
-                        .filter(each -> each.priority() > priority || isMuchFaster(each, ownNanos))
+                        .filter(each ->
+                                each.priority() > priority || isMuchFaster(each, ownSyncNanos))
                         .sorted(WORST_FIRST.reversed())
                         .toList();
         Blocked firstObstacle = null;
-        for (Report.Pilot each : better) {
-            String name = here.name(each.memberId());
-            String flaw = flaw(each, here, fastest, now);
-            if (flaw == null && survey.isCold(each.memberId())) {
-                flaw = "is still warming up";
+        for (Report.AutopilotInfo candidate : candidates) {
+            String name = here.name(candidate.memberId());
+            String reason = whyUnfit(candidate, here, fastest, now);
+            if (reason == null && survey.isCold(candidate.memberId())) {
+                reason = "is still warming up";
             }
-            if (flaw == null) {
-                return handOver(each, here, ownNanos);
+            if (reason == null) {
+                return handOver(candidate, here, ownSyncNanos);
             }
             if (firstObstacle == null) {
                 firstObstacle =
-                        new Blocked("member " + name + " would be the better leader, but " + flaw);
+                        new Blocked(
+                                "member " + name + " would be the better leader, but " + reason);
             }
         }
         return firstObstacle;
     }
 
     /** Why a voter must not lead now; null if it may. */
-    private @Nullable String flaw(
-            Report.Pilot voter, LocalState here, long fastestNanos, long now) {
-        if (!here.isConnectedFor(voter.memberId(), interval.times(STEADY_INTERVALS))) {
+    private @Nullable String whyUnfit(
+            Report.AutopilotInfo voter, LocalState here, long fastestNanos, long now) {
+        if (!here.isConnectedFor(voter.memberId(), interval.toNanos(STEADY_INTERVALS))) {
             return "has not been connected for "
-                    + GoDuration.format(interval.times(STEADY_INTERVALS));
+                    + GoDuration.format(interval.toNanos(STEADY_INTERVALS));
         }
         Loss last = losses.get(voter.memberId());
         if (last != null) {
-            long backoffNanos = interval.times((long) BACKOFF_INTERVALS << last.doublings());
-            if (now - last.at() < backoffNanos) {
+            long backoffNanos = interval.toNanos((long) BACKOFF_INTERVALS << last.doublings());
+            if (now - last.atNanos() < backoffNanos) {
                 return "has lost the leadership less than "
                         + GoDuration.format(backoffNanos)
                         + " ago";
             }
         }
-        boolean isDoubtful =
-                voter.syncNanos() >= DOUBTFUL_NANOS
-                        && voter.syncNanos() / DOUBTFUL_FACTOR >= fastestNanos;
-        return isDoubtful ? "its disk is slow" : null;
+        boolean isSlow =
+                voter.syncNanos() >= SLOW_SUCCESSOR_NANOS
+                        && voter.syncNanos() / SLOW_SUCCESSOR_FACTOR >= fastestNanos;
+        return isSlow ? "its disk is slow" : null;
     }
 
     @Override
@@ -168,13 +182,13 @@ final class LeaderPlacement implements MaintenanceTask {
         return here.leaderId() == here.selfId() && !here.otherVoters().isEmpty();
     }
 
-    private static boolean isMuchFaster(Report.Pilot other, long ownNanos) {
+    private static boolean isMuchFaster(Report.AutopilotInfo other, long ownSyncNanos) {
         return other.syncNanos() > 0
-                && ownNanos >= SLOW_NANOS
-                && ownNanos / SLOW_FACTOR >= other.syncNanos();
+                && ownSyncNanos >= SLOW_LEADER_NANOS
+                && ownSyncNanos / SLOW_LEADER_FACTOR >= other.syncNanos();
     }
 
-    private Act handOver(Report.Pilot target, LocalState here, long ownNanos) {
+    private Act handOver(Report.AutopilotInfo target, LocalState here, long ownSyncNanos) {
         String name = here.name(target.memberId());
         String reason =
                 target.priority() > priority
@@ -187,7 +201,7 @@ final class LeaderPlacement implements MaintenanceTask {
                         : String.format(
                                 Locale.ROOT,
                                 "a sync of the log takes %.1f ms here, and %.1f ms at %s",
-                                ownNanos / 1e6,
+                                ownSyncNanos / 1e6,
                                 target.syncNanos() / 1e6,
                                 name);
         return new Act(
@@ -197,8 +211,9 @@ final class LeaderPlacement implements MaintenanceTask {
     }
 
     @Override
-    public void ended(boolean hasSucceeded, LocalState here, long now) {
+    public void onStepEnded(boolean hasSucceeded, LocalState here, long now) {
         // Writes wait during an attempt, so one that failed is not repeated soon.
-        notBefore = now + interval.times(hasSucceeded ? STEADY_INTERVALS : 5 * BACKOFF_INTERVALS);
+        nextSearchNanos =
+                now + interval.toNanos(hasSucceeded ? STEADY_INTERVALS : 5 * BACKOFF_INTERVALS);
     }
 }

@@ -29,8 +29,8 @@ interface MaintenanceTask {
     Action action();
 
     /**
-     * Looks at the member's own state, once per interval. Returns whether it is worth asking the
-     * other members.
+     * Looks at the member's own state, once per autopilot interval. Returns whether the autopilot
+     * should survey the other members and then call {@link #plan}.
      */
     boolean observe(LocalState here, long now);
 
@@ -50,8 +50,8 @@ interface MaintenanceTask {
     }
 
     /** Notes that the last planned step begins. */
-    default void began(LocalState here) {}
+    default void onStepBegan(LocalState here) {}
 
     /** Notes that the step which began last has ended. */
-    void ended(boolean hasSucceeded, LocalState here, long now);
+    void onStepEnded(boolean hasSucceeded, LocalState here, long now);
 }

@@ -8,14 +8,15 @@ import dev.plinth.steward.survey.Survey;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes this learner a voter, for {@code --become-voter}. The survey's linearizable read proves
- * that it has caught up, so it needs no help from the leader, which may be an etcd.
+ * Makes this learner a voter, for {@code --become-voter}. The {@link Survey} of the cluster
+ * includes a linearizable read, which proves that the learner has caught up. So the learner needs
+ * no help from the leader, which may run etcd.
  */
 final class Promotion implements MaintenanceTask {
     private static final int PAUSE_INTERVALS = 5;
 
     private final AutopilotInterval interval;
-    private long notBefore;
+    private long nextAttemptNanos;
 
     Promotion(AutopilotInterval interval) {
         this.interval = interval;
@@ -26,9 +27,10 @@ final class Promotion implements MaintenanceTask {
         return Action.PROMOTE;
     }
 
+    /** Whether a promotion is due. */
     @Override
     public boolean observe(LocalState here, long now) {
-        return here.isLearner() && now >= notBefore;
+        return here.isLearner() && now >= nextAttemptNanos;
     }
 
     @Override
@@ -48,7 +50,7 @@ final class Promotion implements MaintenanceTask {
     }
 
     @Override
-    public void ended(boolean hasSucceeded, LocalState here, long now) {
-        notBefore = now + interval.times(PAUSE_INTERVALS);
+    public void onStepEnded(boolean hasSucceeded, LocalState here, long now) {
+        nextAttemptNanos = now + interval.toNanos(PAUSE_INTERVALS);
     }
 }

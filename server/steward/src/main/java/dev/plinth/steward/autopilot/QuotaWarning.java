@@ -12,11 +12,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Warns when the data itself comes close to the quota, which no defragmentation can change. The
  * warning comes at once. A list of the largest key prefixes follows it. Making that list reads the
- * whole database, so that is a step of the steward, which only one member takes at a time.
+ * whole database. It therefore runs as a step of the steward, so that only one member does it at a
+ * time.
  */
 final class QuotaWarning implements MaintenanceTask {
-    private static final int FIRST_PERCENT = 80;
-    private static final int SECOND_PERCENT = 90;
+    private static final int FIRST_WARNING_PERCENT = 80;
+    private static final int SECOND_WARNING_PERCENT = 90;
     private static final int REPEAT_INTERVALS = 3600;
 
     private final AutopilotInterval interval;
@@ -25,7 +26,7 @@ final class QuotaWarning implements MaintenanceTask {
     private long repeatAt;
 
     /** Whether the list of prefixes for the last warning has yet to be made. */
-    private boolean owesPrefixes;
+    private boolean isPrefixListDue;
 
     QuotaWarning(AutopilotInterval interval, Consumer<String> warn) {
         this.interval = interval;
@@ -42,19 +43,22 @@ final class QuotaWarning implements MaintenanceTask {
         DatabaseSpace space = here.space();
         double percent = space.percentOfQuota(space.usedBytes());
         // Gaps between large values can fill a file whose content is well below the quota.
-        boolean isFull = !space.hasRoom() && !here.alarmed(AlarmType.NOSPACE).isEmpty();
-        if (percent < FIRST_PERCENT && !isFull) {
-            owesPrefixes = false;
+        boolean isFull = !space.hasRoom() && !here.membersWithAlarm(AlarmType.NOSPACE).isEmpty();
+        if (percent < FIRST_WARNING_PERCENT && !isFull) {
+            isPrefixListDue = false;
             return false;
         }
-        int level = percent < SECOND_PERCENT && !isFull ? FIRST_PERCENT : SECOND_PERCENT;
+        int level =
+                percent < SECOND_WARNING_PERCENT && !isFull
+                        ? FIRST_WARNING_PERCENT
+                        : SECOND_WARNING_PERCENT;
         if (level > warnedPercent || now >= repeatAt) {
             warnedPercent = level;
-            repeatAt = now + interval.times(REPEAT_INTERVALS);
-            owesPrefixes = true;
+            repeatAt = now + interval.toNanos(REPEAT_INTERVALS);
+            isPrefixListDue = true;
             warn.accept(reason(space));
         }
-        return owesPrefixes;
+        return isPrefixListDue;
     }
 
     private static String reason(DatabaseSpace space) {
@@ -68,13 +72,13 @@ final class QuotaWarning implements MaintenanceTask {
 
     @Override
     public @Nullable Plan plan(LocalState here, Survey survey, long now) {
-        return owesPrefixes
+        return isPrefixListDue
                 ? new Act(Action.LIST_PREFIXES, reason(here.space()), new Step.ListPrefixes())
                 : null;
     }
 
     @Override
-    public void ended(boolean hasSucceeded, LocalState here, long now) {
-        owesPrefixes = false;
+    public void onStepEnded(boolean hasSucceeded, LocalState here, long now) {
+        isPrefixListDue = false;
     }
 }

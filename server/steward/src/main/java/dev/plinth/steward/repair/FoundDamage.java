@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers the damage that the {@link Scrub} or another reader has found in a running member's
- * files, until a repair or a clean scrub. Thread-safe.
+ * files, until a repair or a clean scrub. It can also write the damage to a mark file, which makes
+ * the next start ask for a repair. Thread-safe.
  */
 public final class FoundDamage {
     private final MarkFile mark;
@@ -15,8 +16,8 @@ public final class FoundDamage {
     private volatile @Nullable String text;
 
     /**
-     * @param mark the file that makes the next start ask for a repair. If it is already set,
-     *     because the other members have refused a repair, its text is the known damage
+     * @param mark the file that makes the next start ask for a repair. It is already set if the
+     *     other members have refused a repair. Its text then describes the known damage
      */
     public FoundDamage(MarkFile mark, Log log) throws IOException {
         this.mark = mark;
@@ -29,7 +30,7 @@ public final class FoundDamage {
         return text;
     }
 
-    void found(String damage) {
+    void record(String damage) {
         log.error("found damaged files while running", "error", damage);
         text = damage;
     }
@@ -41,7 +42,7 @@ public final class FoundDamage {
     }
 
     /** Makes the next start ask for a repair. */
-    synchronized void mark() throws IOException {
+    synchronized void writeMark() throws IOException {
         String damage = text;
         if (damage != null && !mark.isSet()) {
             mark.set(damage);

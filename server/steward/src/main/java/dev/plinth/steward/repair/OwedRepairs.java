@@ -7,9 +7,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The peer URLs of the members that this one removes for a repair, and must add again. Nobody else
- * may add them, because to the others they look like members that an operator has removed. So this
- * list must outlive the process. One thread writes.
+ * The peer URLs of the members that this member has to add again, because it removes them for a
+ * repair. No other member may add them, since the others cannot tell such a removal from an
+ * operator's. So this list must outlive the process. One thread writes.
  */
 final class OwedRepairs {
     private final MarkFile file;

@@ -38,22 +38,22 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The repair of a member with damaged files, at its start. It asks the other members, one after
- * another, to remove this one and add it again with a new id. Then it moves the files aside without
- * deleting them. It only touches them after the others have agreed, so a refusal loses nothing.
+ * Repairs a member that finds damaged files at its start. The member asks the others, one after
+ * another, to remove it and add it again with a new id. Only after they have agreed does it move
+ * its files aside, without deleting them. So a refusal loses nothing.
  */
 public final class Rejoin implements Joiner {
-    /** How a member in this state responds to most requests. */
+    /** The response to most requests while this member waits for its repair. */
     public static final String REFUSAL = "this member is being repaired";
 
     /**
-     * How many request timeouts this member keeps asking before it gives up. It is more than one,
-     * so that there is time for an election.
+     * This member keeps asking for this multiple of the request timeout. It is more than one, so
+     * that there is time for an election.
      */
-    private static final int REQUEST_TIMEOUTS = 2;
+    private static final int TIMEOUT_FACTOR = 2;
 
     private static final long PAUSE_NANOS = 200_000_000L;
-    private static final String ASIDE = ".damaged-";
+    private static final String DAMAGED_SUFFIX = ".damaged-";
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
 
@@ -61,10 +61,11 @@ public final class Rejoin implements Joiner {
      * Why the member asks.
      *
      * @param damage names the file and the location
-     * @param ifRefused how the member starts if the repair is refused; null if it cannot start then
+     * @param planIfRefused how the member starts if the repair is refused; null if it cannot start
+     *     then
      * @param isRemoved whether the cluster has told this process of its removal
      */
-    public record Cause(String damage, @Nullable StartPlan ifRefused, boolean isRemoved) {}
+    public record Cause(String damage, @Nullable StartPlan planIfRefused, boolean isRemoved) {}
 
     private final Cause cause;
     private final List<String> otherUrls;
@@ -75,24 +76,24 @@ public final class Rejoin implements Joiner {
     private final Clock clock;
     private final Log log;
     private final Report.Damaged report;
-    private final long patienceNanos;
+    private final long timeoutNanos;
     private volatile long deadlineNanos;
-    private final LoggedCondition unfinished;
+    private final LoggedCondition removedButNotAdded;
 
     /** The URLs of the members that have said that they will not add this one. */
-    private final Set<String> unwilling = new HashSet<>();
+    private final Set<String> refusingUrls = new HashSet<>();
 
-    /** How many members have been asked for their list since the deadline. */
-    private int listsAfterDeadline;
+    /** How many members have been asked for the member list since the deadline. */
+    private int membershipChecksAfterDeadline;
 
-    private @Nullable CompletableFuture<Peers.@Nullable Response> call;
-    private long callAtNanos;
-    private int calls;
-    private String lastReason = "nobody answers";
+    private @Nullable CompletableFuture<Peers.@Nullable Response> pendingCall;
+    private long nextCallNanos;
+    private int callCount;
+    private String lastFailureReason = "nobody answers";
 
     /**
-     * Whether {@link #lastReason} comes from a healthy member. Such a reason is not replaced by the
-     * {@link #REFUSAL} of a member that needs a repair itself, which says less.
+     * Whether {@link #lastFailureReason} comes from a healthy member. If so, the less informative
+     * {@link #REFUSAL} of another damaged member does not replace it.
      */
     private boolean isReasonFromHealthyMember;
 
@@ -127,7 +128,7 @@ public final class Rejoin implements Joiner {
         this.cause = cause;
         this.otherUrls = otherUrls;
         this.isRemoved = cause.isRemoved();
-        this.unfinished =
+        this.removedButNotAdded =
                 new LoggedCondition(
                         "the cluster has removed this member, and has not added it again yet",
                         log::warn);
@@ -138,9 +139,9 @@ public final class Rejoin implements Joiner {
         this.clock = clock;
         this.log = log;
         this.report = new Report.Damaged(random.nextLong(1, Long.MAX_VALUE));
-        this.callAtNanos = clock.monotonicNanos();
-        this.patienceNanos = REQUEST_TIMEOUTS * config.raft().requestTimeoutNanos();
-        this.deadlineNanos = callAtNanos + patienceNanos;
+        this.nextCallNanos = clock.monotonicNanos();
+        this.timeoutNanos = TIMEOUT_FACTOR * config.raft().requestTimeoutNanos();
+        this.deadlineNanos = nextCallNanos + timeoutNanos;
         log.error(
                 "found damaged files; asking the other members for help", "error", cause.damage());
     }
@@ -150,51 +151,57 @@ public final class Rejoin implements Joiner {
         return report;
     }
 
+    /** Takes the next step. Returns how to start the member, or null while the repair goes on. */
     @Override
     public @Nullable StartPlan turn() throws StartException {
         if (otherUrls.isEmpty()) {
             return giveUp("--initial-cluster names no other member");
         }
         long now = clock.monotonicNanos();
-        String url = otherUrls.get(calls % otherUrls.size());
-        // The time is up. Extend it, check for a late removal, or give up.
-        if (call == null && deadlineNanos - now <= PAUSE_NANOS) {
+        String url = otherUrls.get(callCount % otherUrls.size());
+        // If the time is up: extend it, check for a late removal, or give up.
+        if (pendingCall == null && deadlineNanos - now <= PAUSE_NANOS) {
             if (isRemoved && mayBeAdded()) {
-                unfinished.because(lastReason);
-                unwilling.clear();
-                deadlineNanos = now + patienceNanos;
-            } else if (!isRemoved && formerId != 0 && listsAfterDeadline < otherUrls.size()) {
+                removedButNotAdded.setReason(lastFailureReason);
+                refusingUrls.clear();
+                deadlineNanos = now + timeoutNanos;
+            } else if (!isRemoved
+                    && formerId != 0
+                    && membershipChecksAfterDeadline < otherUrls.size()) {
                 // The last request may have timed out between the removal and the addition.
-                listsAfterDeadline++;
-                call = checkMembership(url).thenApply(_ -> null);
+                membershipChecksAfterDeadline++;
+                pendingCall = checkMembership(url).thenApply(_ -> null);
             } else {
-                return giveUp(lastReason);
+                return giveUp(lastFailureReason);
             }
         }
-        if (call == null && now - callAtNanos >= 0) {
-            call = askForRepair(url);
+        if (pendingCall == null && now - nextCallNanos >= 0) {
+            pendingCall = askForRepair(url);
         }
-        if (call == null || !call.isDone()) {
+        if (pendingCall == null || !pendingCall.isDone()) {
             return null;
         }
-        Peers.Response response = call.isCompletedExceptionally() ? null : call.join();
-        call = null;
-        calls++;
-        callAtNanos = now + PAUSE_NANOS;
-        return response == null ? null : responded(url, response);
+        Peers.Response response =
+                pendingCall.isCompletedExceptionally() ? null : pendingCall.join();
+        pendingCall = null;
+        callCount++;
+        nextCallNanos = now + PAUSE_NANOS;
+        return response == null ? null : handleResponse(url, response);
     }
 
     /**
-     * Whether some member may still add this one. The member that has removed it adds it again,
-     * however long it has to wait for a quorum.
+     * Whether some member may still add this one. Whoever has removed this member will add it
+     * again, even after a long wait for a quorum.
      */
     private boolean mayBeAdded() {
-        return !unwilling.containsAll(otherUrls);
+        return !refusingUrls.containsAll(otherUrls);
     }
 
     @Override
     public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
-        return call != null ? call : timer.apply(callAtNanos - clock.monotonicNanos());
+        return pendingCall != null
+                ? pendingCall
+                : timer.apply(nextCallNanos - clock.monotonicNanos());
     }
 
     /**
@@ -213,9 +220,9 @@ public final class Rejoin implements Joiner {
     }
 
     /**
-     * If a list shows this member as a learner, this asks for a list that a quorum confirms. A
-     * member that is behind may list a voter as the learner that it once was. If this one believed
-     * that, it would never ask for its vote again.
+     * If a list shows this member as a learner, asks for a list that a quorum confirms. A lagging
+     * member may still list a voter as the learner that it once was. If this member believed that,
+     * it would stay a learner after the repair.
      */
     private CompletableFuture<Peers.Response> confirmRole(String url, Peers.Response listing) {
         ClusterMember self = wasLearner == null && listing.status() == 200 ? selfIn(listing) : null;
@@ -229,7 +236,7 @@ public final class Rejoin implements Joiner {
     }
 
     private @Nullable ClusterMember selfIn(Peers.Response listing) {
-        return RepairRules.find(MemberJson.readList(listing.text()), ownUrls);
+        return RepairRules.findByPeerUrls(MemberJson.readList(listing.text()), ownUrls);
     }
 
     private CompletableFuture<Peers.Response> request(String url, String body) {
@@ -260,16 +267,16 @@ public final class Rejoin implements Joiner {
      * file.
      */
     private boolean storeOrRecallWasLearner(@Nullable ClusterMember self) {
-        MarkFile learner = MarkFile.ofDamagedLearner(disk, dir);
+        MarkFile learnerMark = MarkFile.ofDamagedLearner(disk, dir);
         try {
             if (self != null && !self.isLearner()) {
-                learner.clear();
+                learnerMark.clear();
             } else if (self != null && !self.name().isEmpty()) {
                 // A learner without a name was added by an earlier attempt at this repair, and says
                 // nothing about the former role.
-                learner.set(cause.damage());
+                learnerMark.set(cause.damage());
             }
-            return learner.isSet();
+            return learnerMark.isSet();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -291,10 +298,10 @@ public final class Rejoin implements Joiner {
      * Handles the response to a request for a repair. Returns how to start the member; null to keep
      * asking.
      */
-    private @Nullable StartPlan responded(String url, Peers.Response response)
+    private @Nullable StartPlan handleResponse(String url, Peers.Response response)
             throws StartException {
-        if (response.status() == 404 || response.text().startsWith(Repairs.UNKNOWN)) {
-            unwilling.add(url);
+        if (response.status() == 404 || response.text().startsWith(Repairs.UNKNOWN_MEMBER_PREFIX)) {
+            refusingUrls.add(url);
         }
         if (response.status() == 200) {
             try {
@@ -302,26 +309,26 @@ public final class Rejoin implements Joiner {
                         MemberIds.parse(response.clusterId()),
                         MemberJson.readList(response.text()));
             } catch (IllegalArgumentException e) {
-                lastReason = url + ": " + e.getMessage();
+                lastFailureReason = url + ": " + e.getMessage();
             }
         } else if (response.status() == 404) {
-            lastReason = url + " does not run with --auto-repair or --autopilot";
+            lastFailureReason = url + " does not run with --auto-repair or --autopilot";
         } else if (!(isReasonFromHealthyMember && response.text().equals(REFUSAL))) {
             isReasonFromHealthyMember = !response.text().equals(REFUSAL);
-            lastReason = url + ": " + response.text();
+            lastFailureReason = url + ": " + response.text();
         }
         return null;
     }
 
     private StartPlan join(long clusterId, List<ClusterMember> members) throws StartException {
-        ClusterMember self = RepairRules.find(members, ownUrls);
+        ClusterMember self = RepairRules.findByPeerUrls(members, ownUrls);
         if (self == null) {
             return giveUp("the response lacks this member");
         }
         try {
             // If the process dies after this, the next start continues the repair.
             new RejoinMark(disk, dir).set(Boolean.TRUE.equals(wasLearner), cause.damage());
-            String suffix = ASIDE + TIME.format(Instant.ofEpochMilli(clock.wallMillis()));
+            String suffix = DAMAGED_SUFFIX + TIME.format(Instant.ofEpochMilli(clock.wallMillis()));
             putAside(dir.wal(), suffix);
             putAside(dir.snap(), suffix);
             MarkFile.ofDamage(disk, dir).clear();
@@ -338,9 +345,9 @@ public final class Rejoin implements Joiner {
         return new StartPlan(
                 new ClusterPlan(
                         new WalMetadata(self.id(), clusterId),
-                        /* firstMembers= */ List.of(),
+                        /* initialMembers= */ List.of(),
                         members),
-                /* isAlone= */ false);
+                /* forcesNewCluster= */ false);
     }
 
     /**
@@ -352,11 +359,11 @@ public final class Rejoin implements Joiner {
                 ("%s; not repaired, the files are as they were: %s; the data may be on this disk"
                                 + " alone: see \"Damaged files\" in docs/operate/troubleshooting.md")
                         .formatted(cause.damage(), reason);
-        if (cause.ifRefused() == null) {
+        if (cause.planIfRefused() == null) {
             throw new StartException(message);
         }
         log.error("going on with damaged files", "error", message);
-        return cause.ifRefused();
+        return cause.planIfRefused();
     }
 
     private void putAside(Path folder, String suffix) throws IOException {
@@ -364,8 +371,9 @@ public final class Rejoin implements Joiner {
             return;
         }
         for (String name : disk.list(folder)) {
-            // The keyspaces set their own logs aside, and could not delete them under another name.
-            if (!name.contains(ASIDE) && !name.equals("keyspaces")) {
+            // Skip the keyspaces' folder. Each keyspace moves its own log aside, and could not
+            // delete that log if the folder were renamed.
+            if (!name.contains(DAMAGED_SUFFIX) && !name.equals("keyspaces")) {
                 disk.rename(folder.resolve(name), folder.resolve(name + suffix));
                 log.warn("moved a file aside", "path", folder.resolve(name + suffix).toString());
             }

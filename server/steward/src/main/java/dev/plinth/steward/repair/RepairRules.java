@@ -14,15 +14,15 @@ import org.jspecify.annotations.Nullable;
  */
 record RepairRules(Survey survey) {
     /**
-     * A request for a new member id, or for a repaired learner's vote.
+     * A request for a new member id, or for the promotion of a repaired learner.
      *
-     * @param isForVote false if it is for a new id
+     * @param isForPromotion false if the request is for a new id
      * @param urls the peer URLs of the affected member
      */
-    record Request(boolean isForVote, List<String> urls) {}
+    record Request(boolean isForPromotion, List<String> urls) {}
 
     /** The member with exactly these peer URLs; null if there is none. */
-    static @Nullable ClusterMember find(List<ClusterMember> members, List<String> urls) {
+    static @Nullable ClusterMember findByPeerUrls(List<ClusterMember> members, List<String> urls) {
         return members.stream()
                 .filter(known -> Set.copyOf(known.peerUrls()).equals(Set.copyOf(urls)))
                 .findAny()
@@ -30,15 +30,16 @@ record RepairRules(Survey survey) {
     }
 
     /**
-     * Whether the affected member's own report asks for the same. Anybody can send a request, so
-     * the request alone proves nothing.
+     * Whether the affected member's own report asks for the same thing as the request. Anybody can
+     * send a request, so the request alone proves nothing.
      */
     boolean isConfirmed(Request request) {
         return switch (survey.reports().at(request.urls())) {
-            case Report.Damaged _ -> !request.isForVote();
-            case Report.Foreign foreign -> request.isForVote() && foreign.wantsVote();
+            case Report.Damaged _ -> !request.isForPromotion();
+            // A foreign member gives no full report, because it runs etcd or an older release.
+            case Report.Foreign foreign -> request.isForPromotion() && foreign.wantsVote();
             case Report.Running running ->
-                    request.isForVote() && running.is(Report.Flag.WANTS_VOTE);
+                    request.isForPromotion() && running.hasFlag(Report.Flag.WANTS_VOTE);
             case null, default -> false;
         };
     }
@@ -48,10 +49,10 @@ record RepairRules(Survey survey) {
      * reason.
      */
     Step decide(Request request) {
-        ClusterMember listed = find(survey.here().members(), request.urls());
-        // A confirmed request that does not come from a damaged member is for a vote.
+        ClusterMember listed = findByPeerUrls(survey.here().members(), request.urls());
+        // A confirmed request that does not come from a damaged member is for a promotion.
         if (!(survey.reports().at(request.urls()) instanceof Report.Damaged(long wantedId))) {
-            return listed != null && listed.isLearner() && survey.here().own().isLeader()
+            return listed != null && listed.isLearner() && survey.here().ownReport().isLeader()
                     ? new Step.Promote(listed)
                     : new Step.Wait("only the leader promotes a learner");
         }

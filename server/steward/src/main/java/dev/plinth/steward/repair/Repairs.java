@@ -39,25 +39,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reconciler for {@code --auto-repair} in a running member. It removes and adds again the other
- * members that ask for a repair. It restarts this member if its own files are damaged, and gets its
- * vote back after its own repair. A <em>debt</em> is an entry of {@link OwedRepairs}: a member that
- * this one has removed, and must add again.
+ * The reconciler for {@code --auto-repair} in a running member. If another member asks for a
+ * repair, it removes that member and adds it again. If this member's files are damaged, it restarts
+ * this member, and promotes it after the repair. An <em>owed repair</em> is an entry of {@link
+ * OwedRepairs}: a member that this one has removed, and must add again.
  */
 public final class Repairs implements Reconciler {
-    /** Begins the refusal for a process that is no member, and that this one has not removed. */
-    static final String UNKNOWN = "no member has the peer URLs ";
+    /** The start of the refusal text for a requester that is neither a member nor owed a repair. */
+    static final String UNKNOWN_MEMBER_PREFIX = "no member has the peer URLs ";
 
-    /** Asks for no repair, but for the members as a quorum confirms them. */
+    /** The body of a request that only asks for the member list, after a linearizable read. */
     static final String LIST_REQUEST = "{\"listOnly\":true}";
 
-    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long SURVEY_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /**
      * The pause before this member asks again after a refused repair. Each attempt stops the member
      * for a while, so the pause doubles with each refusal.
      */
-    private static final long AFTER_REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final long PAUSE_AFTER_REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     private static final int DOUBLINGS_MAX = 8;
 
@@ -67,22 +67,25 @@ public final class Repairs implements Reconciler {
     private final LongPredicate isLeaving;
     private final FoundDamage damage;
     private final RejoinMark rejoinMark;
-    private final OwedRepairs owed;
+    private final OwedRepairs owedRepairs;
     private final Log log;
     private final LoggedCondition restartUnsafe;
     private final LoggedCondition restartPostponed;
     private final LoggedCondition cannotMarkDamage;
-    private final LoggedCondition cannotDropDebt;
-    private final LoggedCondition awaitsVote;
+    private final LoggedCondition cannotDropOwedRepair;
+    private final LoggedCondition promotionPending;
 
     /**
-     * For each debt, by peer URLs: a probe, which is an entry without effect, that this member has
-     * written after it last proposed the removal. The future completes when the probe is applied.
+     * For each owed repair, by peer URLs: a probe (an entry without effect) that this member wrote
+     * after it last proposed the removal. The future completes when the probe is applied.
      */
-    private final Map<List<String>, CompletableFuture<Void>> afterRemoval = new HashMap<>();
+    private final Map<List<String>, CompletableFuture<Void>> probesAfterRemoval = new HashMap<>();
 
-    /** The peer URLs whose probe in {@link #afterRemoval} was applied before the present survey. */
-    private Set<List<String>> settled = Set.of();
+    /**
+     * The peer URLs whose probe in {@link #probesAfterRemoval} was applied before the present
+     * survey.
+     */
+    private Set<List<String>> urlsWithAppliedProbe = Set.of();
 
     /**
      * The other members' open requests, and their pending responses. A member has at most one
@@ -92,34 +95,34 @@ public final class Repairs implements Reconciler {
             new ConcurrentSkipListMap<>(Comparator.comparing(RepairRules.Request::toString));
 
     /**
-     * The requests that arrived before the present survey began, so that the survey has asked at
-     * their URLs.
+     * The requests that arrived before the present survey began. The survey has therefore contacted
+     * their senders.
      */
-    private List<RepairRules.Request> surveyed = List.of();
+    private List<RepairRules.Request> surveyedRequests = List.of();
 
     /** The request that the last decided step is for. */
-    private RepairRules.@Nullable Request served;
+    private RepairRules.@Nullable Request currentRequest;
 
     /**
-     * Whether this member's own repair comes before the requests, because the last step for a
-     * request has failed. The others ask again at once, so its own repair would otherwise wait for
-     * ever, although they may depend on it.
+     * Whether this member's own repair goes before the other members' requests. It is set when a
+     * step for a request fails. The other members repeat their requests at once, which would
+     * otherwise starve this member's repair. Their repairs may in turn depend on this one.
      */
-    private boolean isOwnTurn;
+    private boolean isOwnRepairFirst;
 
-    private boolean wantsVote;
+    private boolean wantsPromotion;
 
     /** The earliest time at which this member restarts for its own repair. */
-    private long restartAt;
+    private long restartAtNanos;
 
-    private long surveyAt;
+    private long nextSurveyAtNanos;
 
     /**
      * @param probe writes an entry, and completes when this member has applied it
      * @param confirmQuorum a linearizable read, from any thread; false if it has failed
      * @param isLeaving whether a member's removal is under way
      * @param rejoinMark is set if this member has started as the result of a repair
-     * @param owed the file in which the debts are stored
+     * @param owedRepairs the file of the {@link OwedRepairs}
      * @param refusals how often the others have refused to repair the present files
      */
     public Repairs(
@@ -130,7 +133,7 @@ public final class Repairs implements Reconciler {
             LongPredicate isLeaving,
             FoundDamage damage,
             RejoinMark rejoinMark,
-            MarkFile owed,
+            MarkFile owedRepairs,
             int refusals,
             Log log)
             throws IOException {
@@ -140,7 +143,7 @@ public final class Repairs implements Reconciler {
         this.isLeaving = isLeaving;
         this.damage = damage;
         this.rejoinMark = rejoinMark;
-        this.owed = new OwedRepairs(owed);
+        this.owedRepairs = new OwedRepairs(owedRepairs);
         this.log = log;
         this.restartUnsafe =
                 damageCondition(
@@ -149,20 +152,21 @@ public final class Repairs implements Reconciler {
         this.cannotMarkDamage =
                 damageCondition(
                         "damaged files are not repaired yet, since the member cannot be marked for it");
-        this.cannotDropDebt =
+        this.cannotDropOwedRepair =
                 new LoggedCondition("cannot note the end of another member's repair", log::warn);
-        this.awaitsVote = new LoggedCondition("the repaired member does not vote yet", log::info);
-        this.wantsVote = rejoinMark.wantsVote() && !config.steward().isReplica();
-        if (!wantsVote) {
+        this.promotionPending =
+                new LoggedCondition("the repaired member does not vote yet", log::info);
+        this.wantsPromotion = rejoinMark.wasVoter() && !config.steward().isReplica();
+        if (!wantsPromotion) {
             rejoinMark.clear();
         }
         long scrubNanos = config.steward().scrubIntervalNanos();
         if (!config.steward().repairsItself()) {
-            restartAt = Long.MAX_VALUE;
+            restartAtNanos = Long.MAX_VALUE;
         } else if (refusals > 0) {
-            restartAt =
+            restartAtNanos =
                     Math.min(
-                            AFTER_REFUSAL_NANOS << Math.min(refusals - 1, DOUBLINGS_MAX),
+                            PAUSE_AFTER_REFUSAL_NANOS << Math.min(refusals - 1, DOUBLINGS_MAX),
                             scrubNanos > 0 ? scrubNanos : Long.MAX_VALUE);
         }
     }
@@ -180,8 +184,11 @@ public final class Repairs implements Reconciler {
                                 reasonField[1]));
     }
 
-    /** Takes a request for a new id, or a {@link #LIST_REQUEST}. Any thread. */
-    public CompletableFuture<Peers.Response> askForRejoin(String body) {
+    /**
+     * Takes a damaged member's request to rejoin with a new member ID, or a {@link #LIST_REQUEST}.
+     * Any thread.
+     */
+    public CompletableFuture<Peers.Response> handleRejoinRequest(String body) {
         if (body.equals(LIST_REQUEST)) {
             return listCurrentMembers();
         }
@@ -191,8 +198,8 @@ public final class Repairs implements Reconciler {
         }
         // A request must not make this member connect to arbitrary addresses.
         return isKnown(urls, localState.get())
-                ? enqueue(new RepairRules.Request(/* isForVote= */ false, urls))
-                : refuse(503, unknown(urls));
+                ? enqueue(new RepairRules.Request(/* isForPromotion= */ false, urls))
+                : refuse(503, unknownMemberText(urls));
     }
 
     private CompletableFuture<Peers.Response> listCurrentMembers() {
@@ -203,18 +210,22 @@ public final class Repairs implements Reconciler {
                 .get()
                 .thenApply(hasQuorum ->
                         hasQuorum
-                                ? listing(localState.get())
+                                ? memberListResponse(localState.get())
                                 : new Peers.Response(503, Safety.NO_QUORUM))
                 .toCompletableFuture();
     }
 
-    /** Takes the request of a learner of release 0.3.0 for its vote. Any thread. */
-    public CompletableFuture<Peers.Response> askForVote(String id) {
+    /**
+     * Takes a request for promotion to voter, which a learner of release 0.3.0 sends. Any thread.
+     */
+    public CompletableFuture<Peers.Response> handlePromotionRequest(String id) {
         return localState.get().members().stream()
                 .filter(known -> Long.toUnsignedString(known.id()).equals(id))
                 .findAny()
                 .map(learner ->
-                        enqueue(new RepairRules.Request(/* isForVote= */ true, learner.peerUrls())))
+                        enqueue(
+                                new RepairRules.Request(
+                                        /* isForPromotion= */ true, learner.peerUrls())))
                 .orElseGet(() -> refuse(404, "member " + id + " not found in cluster"));
     }
 
@@ -234,11 +245,12 @@ public final class Repairs implements Reconciler {
     }
 
     private boolean isKnown(List<String> urls, LocalState here) {
-        return owed.all().contains(urls) || RepairRules.find(here.members(), urls) != null;
+        return owedRepairs.all().contains(urls)
+                || RepairRules.findByPeerUrls(here.members(), urls) != null;
     }
 
-    private static String unknown(List<String> urls) {
-        return UNKNOWN + urls;
+    private static String unknownMemberText(List<String> urls) {
+        return UNKNOWN_MEMBER_PREFIX + urls;
     }
 
     private static CompletableFuture<Peers.Response> refuse(int status, String reason) {
@@ -251,102 +263,102 @@ public final class Repairs implements Reconciler {
 
     @Override
     public boolean isDue(LocalState here, long now) {
-        if (wantsVote && here.member(here.selfId()) != null && !here.isLearner()) {
-            endRepair();
+        if (wantsPromotion && here.member(here.selfId()) != null && !here.isLearner()) {
+            endOwnRepair();
         }
-        return now >= surveyAt
+        return now >= nextSurveyAtNanos
                 && (!requests.isEmpty()
-                        || wantsVote
+                        || wantsPromotion
                         || damage.text() != null
-                        || listedDebts(here).findAny().isPresent());
+                        || owedRepairsOfListedMembers(here).findAny().isPresent());
     }
 
-    /** Returns the peer URLs of the debts whose members are in the cluster now. */
-    private Stream<List<String>> listedDebts(LocalState here) {
-        return owed.all().stream()
+    /** Returns the peer URLs of the owed repairs whose members are in the cluster now. */
+    private Stream<List<String>> owedRepairsOfListedMembers(LocalState here) {
+        return owedRepairs.all().stream()
                 .filter(urls -> {
-                    ClusterMember listed = RepairRules.find(here.members(), urls);
+                    ClusterMember listed = RepairRules.findByPeerUrls(here.members(), urls);
                     // A leaving member will need its repair when its removal is complete.
                     return listed != null && !isLeaving.test(listed.id());
                 });
     }
 
     /**
-     * Drops the debts that are paid. A member that is listed and no longer asks was added again, or
-     * has never been removed.
+     * Drops the owed repairs that are done. If a member is in the cluster and no longer reports
+     * damage, it has been added again, or was never removed.
      */
-    private void forgetDebts(Survey survey) {
-        for (List<String> urls : listedDebts(survey.here()).toList()) {
+    private void dropFinishedRepairs(Survey survey) {
+        for (List<String> urls : owedRepairsOfListedMembers(survey.here()).toList()) {
             try {
                 if (survey.hasQuorum()
                         && !(survey.reports().at(urls) instanceof Report.Damaged)
-                        && isSettled(urls)) {
-                    owed.remove(urls);
-                    afterRemoval.remove(urls);
+                        && confirmRemovalOutcome(urls)) {
+                    owedRepairs.remove(urls);
+                    probesAfterRemoval.remove(urls);
                 }
             } catch (IOException e) {
-                cannotDropDebt.because(String.valueOf(e.getMessage()));
+                cannotDropOwedRepair.setReason(String.valueOf(e.getMessage()));
             }
         }
     }
 
     /**
-     * Whether the outcome of the last proposed removal is known. Writes a probe to find out, unless
-     * one is under way or applied. A removal that has timed out may still be in the log, and a
-     * linearizable read passes without it. Only once a later entry is applied has it either taken
-     * effect or been dropped.
+     * Returns whether the outcome of the last proposed removal is known. A removal that has timed
+     * out may still be in the log, where a linearizable read does not wait for it. Its outcome is
+     * known only once a later entry is applied. So this method writes a probe, unless one is under
+     * way or applied.
      */
-    private boolean isSettled(List<String> urls) {
-        CompletableFuture<Void> later = afterRemoval.get(urls);
-        if (later == null || later.isCompletedExceptionally()) {
-            afterRemoval.put(urls, probe.get().toCompletableFuture());
+    private boolean confirmRemovalOutcome(List<String> urls) {
+        CompletableFuture<Void> lastProbe = probesAfterRemoval.get(urls);
+        if (lastProbe == null || lastProbe.isCompletedExceptionally()) {
+            probesAfterRemoval.put(urls, probe.get().toCompletableFuture());
         }
-        return settled.contains(urls);
+        return urlsWithAppliedProbe.contains(urls);
     }
 
-    private void endRepair() {
+    private void endOwnRepair() {
         try {
             rejoinMark.clear();
         } catch (IOException e) {
             throw new UncheckedIOException("cannot remove the mark of a repair", e);
         }
-        wantsVote = false;
-        awaitsVote.because("");
+        wantsPromotion = false;
+        promotionPending.setReason("");
         log.info("the repaired member has its vote again");
     }
 
     @Override
     public CompletionStage<List<String>> prepare(LocalState here, long now) {
-        surveyed = List.copyOf(requests.keySet());
-        settled =
-                afterRemoval.entrySet().stream()
+        surveyedRequests = List.copyOf(requests.keySet());
+        urlsWithAppliedProbe =
+                probesAfterRemoval.entrySet().stream()
                         .filter(each -> each.getValue().state() == Future.State.SUCCESS)
                         .map(Map.Entry::getKey)
                         .collect(Collectors.toSet());
         return CompletableFuture.completedStage(
                 // A member that this one has removed is in no list of members, so the survey needs
                 // its URLs.
-                surveyed.stream()
+                surveyedRequests.stream()
                         .map(RepairRules.Request::urls)
-                        .filter(owed.all()::contains)
+                        .filter(owedRepairs.all()::contains)
                         .flatMap(List::stream)
                         .toList());
     }
 
     @Override
     public Step decide(Survey survey, long now) {
-        served = null;
-        forgetDebts(survey);
-        if (isOwnTurn) {
+        currentRequest = null;
+        dropFinishedRepairs(survey);
+        if (isOwnRepairFirst) {
             Step own = ownStep(survey, now);
             if (!(own instanceof Step.Wait) && new Safety(survey).allows(own)) {
                 return own;
             }
         }
-        for (RepairRules.Request request : surveyed) {
-            Step step = serve(request, survey);
+        for (RepairRules.Request request : surveyedRequests) {
+            Step step = stepOrRespond(request, survey);
             if (step != null) {
-                served = request;
+                currentRequest = request;
                 return step;
             }
         }
@@ -362,7 +374,7 @@ public final class Repairs implements Reconciler {
             return markAndRestartIfSafe(survey, now);
         }
         ClusterMember self = survey.here().member(survey.here().selfId());
-        return wantsVote && self != null && self.isLearner()
+        return wantsPromotion && self != null && self.isLearner()
                 ? new Step.Promote(self)
                 : new Step.Wait("");
     }
@@ -371,7 +383,7 @@ public final class Repairs implements Reconciler {
      * Returns the step that a request needs. If there is none, it responds to the request and
      * returns null.
      */
-    private @Nullable Step serve(RepairRules.Request request, Survey survey) {
+    private @Nullable Step stepOrRespond(RepairRules.Request request, Survey survey) {
         RepairRules rules = new RepairRules(survey);
         if (!rules.isConfirmed(request)) {
             respond(request, 403, "the member at " + request.urls() + " does not ask for this");
@@ -380,7 +392,7 @@ public final class Repairs implements Reconciler {
         Step step =
                 isKnown(request.urls(), survey.here())
                         ? rules.decide(request)
-                        : new Step.Wait(unknown(request.urls()));
+                        : new Step.Wait(unknownMemberText(request.urls()));
         String refusal =
                 step instanceof Step.Wait(String reason)
                         ? reason
@@ -388,8 +400,8 @@ public final class Repairs implements Reconciler {
         if (refusal == null) {
             try {
                 if (step instanceof Step.Remove) {
-                    owed.add(request.urls());
-                    afterRemoval.remove(request.urls());
+                    owedRepairs.add(request.urls());
+                    probesAfterRemoval.remove(request.urls());
                 }
                 return step;
             } catch (IOException e) {
@@ -407,22 +419,22 @@ public final class Repairs implements Reconciler {
 
     private Step markAndRestartIfSafe(Survey survey, long now) {
         String objection = new Safety(survey).objection(new Step.Restart());
-        restartUnsafe.because(Objects.requireNonNullElse(objection, ""));
+        restartUnsafe.setReason(Objects.requireNonNullElse(objection, ""));
         if (objection != null) {
-            restartPostponed.because("");
+            restartPostponed.setReason("");
             return new Step.Wait("");
         }
-        if (now < restartAt) {
-            restartPostponed.because(
-                    restartAt == Long.MAX_VALUE ? "" : "the other members have just refused");
+        if (now < restartAtNanos) {
+            restartPostponed.setReason(
+                    restartAtNanos == Long.MAX_VALUE ? "" : "the other members have just refused");
             return new Step.Wait("");
         }
         try {
-            damage.mark();
+            damage.writeMark();
             return new Step.Restart();
         } catch (IOException e) {
             // The disk may be full. The damaged files still work, so a later turn tries again.
-            cannotMarkDamage.because(String.valueOf(e.getMessage()));
+            cannotMarkDamage.setReason(String.valueOf(e.getMessage()));
             return new Step.Wait("");
         }
     }
@@ -430,36 +442,36 @@ public final class Repairs implements Reconciler {
     @Override
     public Stream<LoggedCondition> conditions() {
         return damage.text() == null
-                ? Stream.of(awaitsVote)
+                ? Stream.of(promotionPending)
                 : Stream.of(restartUnsafe, restartPostponed, cannotMarkDamage);
     }
 
     @Override
-    public void waits(String reason, long now) {
-        if (served == null && damage.text() == null) {
-            awaitsVote.because(wantsVote ? reason : "");
-        } else if (served == null && !reason.isEmpty()) {
-            restartPostponed.because(reason);
+    public void onWait(String reason, long now) {
+        if (currentRequest == null && damage.text() == null) {
+            promotionPending.setReason(wantsPromotion ? reason : "");
+        } else if (currentRequest == null && !reason.isEmpty()) {
+            restartPostponed.setReason(reason);
         }
-        surveyAt = now + PAUSE_NANOS;
+        nextSurveyAtNanos = now + SURVEY_PAUSE_NANOS;
     }
 
     @Override
-    public void refused(String reason, long now) {
-        waits(reason, now);
-        isOwnTurn = served != null;
-        if (served != null) {
-            respond(served, 503, reason);
+    public void onKeyspaceObjection(String reason, long now) {
+        onWait(reason, now);
+        isOwnRepairFirst = currentRequest != null;
+        if (currentRequest != null) {
+            respond(currentRequest, 503, reason);
         }
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, LocalState here, long now) {
-        RepairRules.Request request = served;
-        isOwnTurn = request != null && !outcome.hasSucceeded();
+    public void onStepEnded(Step step, Outcome outcome, LocalState here, long now) {
+        RepairRules.Request request = currentRequest;
+        isOwnRepairFirst = request != null && !outcome.hasSucceeded();
         // The member is restarting, so do not ask for that again.
         if (step instanceof Step.Restart) {
-            restartAt = Long.MAX_VALUE;
+            restartAtNanos = Long.MAX_VALUE;
         }
         if (request != null
                 && outcome.hasSucceeded()
@@ -471,22 +483,22 @@ public final class Repairs implements Reconciler {
             // The request stays open: the next step adds the member again, without a pause.
             return;
         }
-        surveyAt = now + PAUSE_NANOS;
+        nextSurveyAtNanos = now + SURVEY_PAUSE_NANOS;
         if (request != null && outcome.hasSucceeded()) {
             grant(request, here);
         } else if (request != null) {
             respond(request, 503, outcome.text());
         } else if (!outcome.hasSucceeded() && step instanceof Step.Promote) {
-            awaitsVote.because(outcome.text());
+            promotionPending.setReason(outcome.text());
         }
     }
 
     private void grant(RepairRules.Request request, LocalState here) {
-        respond(request, listing(here));
+        respond(request, memberListResponse(here));
     }
 
-    private static Peers.Response listing(LocalState here) {
-        String clusterId = MemberIds.text(here.own().clusterId());
+    private static Peers.Response memberListResponse(LocalState here) {
+        String clusterId = MemberIds.text(here.ownReport().clusterId());
         return new Peers.Response(200, MemberJson.writeList(here.members()), clusterId);
     }
 

@@ -10,15 +10,16 @@ import java.util.stream.Stream;
 
 /**
  * The reconciler that restarts a keyspace's damaged replica, so that the member replaces it with a
- * new one. Until the other replicas can do without the damaged one, it keeps serving what it can.
+ * new one. The steward delays the restart until the other replicas can do without the damaged one.
+ * Until then, the damaged replica keeps serving what it can.
  */
 public final class ReplicaRepair implements Reconciler {
     private final FoundDamage damage;
-    private final LoggedCondition refusal;
+    private final LoggedCondition repairBlocked;
 
     public ReplicaRepair(FoundDamage damage, Log log) {
         this.damage = damage;
-        this.refusal = LoggedCondition.forOperator("going on with damaged files", log::error);
+        this.repairBlocked = LoggedCondition.forOperator("going on with damaged files", log::error);
     }
 
     @Override
@@ -38,14 +39,14 @@ public final class ReplicaRepair implements Reconciler {
 
     @Override
     public Stream<LoggedCondition> conditions() {
-        return damage.text() == null ? Stream.empty() : Stream.of(refusal);
+        return damage.text() == null ? Stream.empty() : Stream.of(repairBlocked);
     }
 
     @Override
-    public void waits(String reason, long now) {
-        refusal.because(reason);
+    public void onWait(String reason, long now) {
+        repairBlocked.setReason(reason);
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, LocalState here, long now) {}
+    public void onStepEnded(Step step, Outcome outcome, LocalState here, long now) {}
 }

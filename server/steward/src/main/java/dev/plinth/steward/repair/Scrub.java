@@ -31,7 +31,7 @@ public final class Scrub implements Agent, AutoCloseable {
     private static final long TURN_BYTES = 1 << 20;
 
     /** The delay of the first pass, because there is more important work right after the start. */
-    private static final long FIRST_PASS_NANOS = 60 * SECOND;
+    private static final long FIRST_PASS_DELAY_NANOS = 60 * SECOND;
 
     private static final long NEVER_NANOS = Long.MAX_VALUE / 2;
 
@@ -46,14 +46,24 @@ public final class Scrub implements Agent, AutoCloseable {
     private final @Nullable LogScrub logScrub;
     private final Clock clock;
     private final ScrubMetrics metrics;
-    private final FoundDamage found;
+
+    /** Where this scrub reports damage, and from where it clears it after a clean pass. */
+    private final FoundDamage foundDamage;
+
     private final Log log;
+
+    /**
+     * Acquired for a whole pass, so that only one store of the member is scrubbed at a time; null
+     * if passes need not wait.
+     */
     private final DiskTurns.@Nullable Turn diskTurn;
 
-    private @Nullable PageScrub pages;
+    private @Nullable PageScrub pageScrub;
 
-    /** The database that {@link #pages} reads. A leader's snapshot may replace it during a pass. */
-    private @Nullable Backend scrubbed;
+    /**
+     * The database that {@link #pageScrub} reads. A leader's snapshot may replace it during a pass.
+     */
+    private @Nullable Backend scrubbedBackend;
 
     private boolean isRunning;
     private boolean arePagesDone;
@@ -73,27 +83,30 @@ public final class Scrub implements Agent, AutoCloseable {
      * Creates a scrub. Even if its interval is 0, which turns passes off, it reports the damage
      * that other readers find.
      */
-    public Scrub(OpenedMember member, FoundDamage found) {
-        this(member, found, /* diskTurn= */ null);
+    public Scrub(OpenedMember member, FoundDamage foundDamage) {
+        this(member, foundDamage, /* diskTurn= */ null);
     }
 
     /** Creates a scrub whose passes wait until no other store of the member is being scrubbed. */
-    public Scrub(OpenedMember member, FoundDamage found, DiskTurns.@Nullable Turn diskTurn) {
+    public Scrub(OpenedMember member, FoundDamage foundDamage, DiskTurns.@Nullable Turn diskTurn) {
         this.diskTurn = diskTurn;
-        MemberContext around = member.around();
-        StewardConfig settings = around.config().steward();
+        MemberContext context = member.context();
+        StewardConfig settings = context.config().steward();
         this.intervalNanos = settings.scrubIntervalNanos();
         this.bytesPerSecond = settings.scrubBytesPerSecond();
         this.pageDamage = member.pageDamage();
         this.backend = member.backend();
-        this.disk = around.disk();
+        this.disk = context.disk();
         this.logScrub = member.wal() == null ? null : new LogScrub(disk, member.wal());
-        this.clock = around.clock();
-        this.metrics = new ScrubMetrics(around.metrics());
-        this.found = found;
-        this.log = around.log();
+        this.clock = context.clock();
+        this.metrics = new ScrubMetrics(context.metrics());
+        this.foundDamage = foundDamage;
+        this.log = context.log();
+        // If damage is known already, an early first pass is not needed.
         long firstNanos =
-                found.text() == null ? Math.min(FIRST_PASS_NANOS, intervalNanos) : intervalNanos;
+                foundDamage.text() == null
+                        ? Math.min(FIRST_PASS_DELAY_NANOS, intervalNanos)
+                        : intervalNanos;
         this.dueNanos = clock.monotonicNanos() + (intervalNanos > 0 ? firstNanos : NEVER_NANOS);
     }
 
@@ -104,7 +117,7 @@ public final class Scrub implements Agent, AutoCloseable {
 
     @Override
     public int doWork() {
-        String newDamage = pageDamage.takeNews();
+        String newDamage = pageDamage.takeUnreportedDamage();
         if (newDamage != null) {
             report(newDamage);
             isPassOutdated = true;
@@ -115,14 +128,14 @@ public final class Scrub implements Agent, AutoCloseable {
             return 0;
         }
         if (!isRunning) {
-            if (diskTurn != null && !diskTurn.take()) {
+            if (diskTurn != null && !diskTurn.tryAcquire()) {
                 return 0;
             }
-            begin(now);
+            beginPass(now);
         }
         try {
             long read = arePagesDone ? readLog() : readPages();
-            metrics.read(read);
+            metrics.addReadBytes(read);
             if (isRunning) {
                 // Nothing is read if a file was just replaced or released. Try again soon.
                 dueNanos = now + (read > 0 ? nanosFor(read) : SECOND / 10);
@@ -141,9 +154,9 @@ public final class Scrub implements Agent, AutoCloseable {
         return isRunning;
     }
 
-    private void leaveTurn() {
+    private void releaseDiskTurn() {
         if (diskTurn != null) {
-            diskTurn.leave();
+            diskTurn.release();
         }
     }
 
@@ -160,23 +173,23 @@ public final class Scrub implements Agent, AutoCloseable {
         return Math.min(SECOND, dueNanos - clock.monotonicNanos());
     }
 
-    private void begin(long now) {
+    private void beginPass(long now) {
         isRunning = true;
         arePagesDone = false;
         isPassOutdated = false;
         passStartNanos = now;
         pageBytes = 0;
         logBytes = 0;
-        metrics.begin();
+        metrics.beginPass();
     }
 
     private long readPages() throws IOException {
         Backend current = backend.get();
-        PageScrub scrub = pages;
-        if (scrub == null || scrubbed != current) {
+        PageScrub scrub = pageScrub;
+        if (scrub == null || scrubbedBackend != current) {
             scrub = current.pageScrub(disk);
-            pages = scrub;
-            scrubbed = current;
+            pageScrub = scrub;
+            scrubbedBackend = current;
         }
         PageScrub.Turn turn = scrub.turn(TURN_BYTES);
         pageBytes += turn.readBytes();
@@ -191,14 +204,14 @@ public final class Scrub implements Agent, AutoCloseable {
                         : logScrub.turn(TURN_BYTES);
         logBytes += turn.readBytes();
         if (turn.isComplete() && isPassOutdated) {
-            end();
+            endPass();
         } else if (turn.isComplete()) {
-            end();
-            metrics.complete(clock.wallMillis());
-            // The files are intact, so forget earlier damage. Otherwise the others would never
-            // count on this member, and nothing would repair it.
+            endPass();
+            metrics.countCleanPass(clock.wallMillis());
+            // The files are intact, so forget earlier damage. Otherwise the other members would
+            // treat this one as damaged for ever, and nothing would repair it.
             pageDamage.forget();
-            found.clear();
+            foundDamage.clear();
             log.info(
                     "scrub found no damage",
                     "database-bytes",
@@ -211,20 +224,20 @@ public final class Scrub implements Agent, AutoCloseable {
         return turn.readBytes();
     }
 
-    private void end() {
-        leaveTurn();
+    private void endPass() {
+        releaseDiskTurn();
         isRunning = false;
         dueNanos = passStartNanos + intervalNanos;
-        pages = null;
-        scrubbed = null;
+        pageScrub = null;
+        scrubbedBackend = null;
     }
 
     private void fail(Exception failure) {
-        end();
+        endPass();
         dueNanos = clock.monotonicNanos() + intervalNanos;
         if (isDamage(failure)) {
             // The scrub is a reader too. Discard its own finding, so that it is not reported twice.
-            var _ = pageDamage.takeNews();
+            var _ = pageDamage.takeUnreportedDamage();
             report(String.valueOf(failure.getMessage()));
         } else {
             log.warn("scrub ended early", "error", String.valueOf(failure.getMessage()));
@@ -232,8 +245,8 @@ public final class Scrub implements Agent, AutoCloseable {
     }
 
     private void report(String damage) {
-        metrics.damage();
-        found.found(damage);
+        metrics.countDamage();
+        foundDamage.record(damage);
     }
 
     private static boolean isDamage(Exception failure) {
@@ -243,7 +256,7 @@ public final class Scrub implements Agent, AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        leaveTurn();
+        releaseDiskTurn();
         if (logScrub != null) {
             logScrub.close();
         }

@@ -8,23 +8,24 @@ import dev.plinth.server.observability.Metrics;
 final class ScrubMetrics {
     private static final long MILLIS_PER_SECOND = 1000;
 
-    private final Counter bytes;
-    private final Counter passes;
-    private final Counter damages;
-    private final Gauge passBytes;
+    private final Counter totalReadBytes;
+    private final Counter cleanPasses;
+    private final Counter passesWithDamage;
+    private final Gauge passBytesGauge;
     private final Gauge lastCleanPassTime;
-    private long bytesOfPass;
+    private long currentPassBytes;
 
     ScrubMetrics(Metrics metrics) {
-        this.bytes =
+        this.totalReadBytes =
                 metrics.counter(
                         "plinth_scrub_read_bytes_total",
                         "Bytes of the database and the log that the scrub has checked.");
-        this.passes =
+        this.cleanPasses =
                 metrics.counter(
                         "plinth_scrub_passes_total", "Scrubs of all files that found no damage.");
-        this.damages = metrics.counter("plinth_scrub_damage_total", "Scrubs that found damage.");
-        this.passBytes =
+        this.passesWithDamage =
+                metrics.counter("plinth_scrub_damage_total", "Scrubs that found damage.");
+        this.passBytesGauge =
                 metrics.gauge(
                         "plinth_scrub_pass_read_bytes",
                         "Bytes that the current or last scrub has checked.");
@@ -34,23 +35,23 @@ final class ScrubMetrics {
                         "End of the last scrub without damage; 0 if there was none.");
     }
 
-    void begin() {
-        bytesOfPass = 0;
-        passBytes.set(0);
+    void beginPass() {
+        currentPassBytes = 0;
+        passBytesGauge.set(0);
     }
 
-    void read(long count) {
-        bytes.add(count);
-        bytesOfPass += count;
-        passBytes.set(bytesOfPass);
+    void addReadBytes(long count) {
+        totalReadBytes.add(count);
+        currentPassBytes += count;
+        passBytesGauge.set(currentPassBytes);
     }
 
-    void complete(long wallMillis) {
-        passes.increment();
+    void countCleanPass(long wallMillis) {
+        cleanPasses.increment();
         lastCleanPassTime.set(wallMillis / MILLIS_PER_SECOND);
     }
 
-    void damage() {
-        damages.increment();
+    void countDamage() {
+        passesWithDamage.increment();
     }
 }

@@ -4,28 +4,30 @@ import dev.plinth.steward.survey.LocalState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Wraps a keyspace's reconciler, and lengthens the pauses between its surveys while they lead to
- * nothing and the keyspace does not change. The reason is that each survey wakes the keyspace's
- * whole group. One thread.
+ * Adds a backoff to a keyspace's reconciler. Each attempt of the reconciler needs a
+ * <em>survey</em>, which collects reports from the other members, and so wakes the keyspace's whole
+ * raft group. So the pause between surveys doubles as long as they lead to no action and the
+ * keyspace does not change. One thread.
  */
 public final class BackoffReconciler extends ForwardingReconciler {
     private static final int PAUSE_INTERVALS_MAX = 120;
 
     /**
-     * For how long after a pause the steward keeps calling {@link #isDue} once per interval. The
+     * After a pause, {@link #isDue} is still polled for this many intervals, once in each. The
      * wrapped reconciler has short pauses of its own, after which it may want a survey.
      */
-    private static final int AWAKE_INTERVALS = 12;
+    private static final int POLLING_INTERVALS = 12;
 
     /** The parts of the keyspace's state whose change ends a long pause. */
-    private record Facts(long index, long compactedRevision, long quotaBytes, boolean isPaused) {}
+    private record KeyspaceState(
+            long index, long compactedRevision, long quotaBytes, boolean isPaused) {}
 
     private final long intervalNanos;
-    private @Nullable Facts lastFacts;
+    private @Nullable KeyspaceState lastState;
     private long pauseIntervals = 1;
-    private long retryAt;
-    private long awakeUntil;
-    private long lastCheckAt;
+    private long retryAtNanos;
+    private long pollUntilNanos;
+    private long lastCheckNanos;
 
     /** This member's position among the members, sorted by ID. */
     private long rank;
@@ -37,29 +39,29 @@ public final class BackoffReconciler extends ForwardingReconciler {
 
     @Override
     public boolean isDue(LocalState here, long now) {
-        lastCheckAt = now;
+        lastCheckNanos = now;
         rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
-        Facts facts =
-                new Facts(
+        KeyspaceState state =
+                new KeyspaceState(
                         here.appliedIndex(),
                         here.compactedRevision(),
                         here.space().quotaBytes(),
-                        here.isPaused());
-        if (!facts.equals(lastFacts)) {
-            lastFacts = facts;
+                        here.isAutopilotPaused());
+        if (!state.equals(lastState)) {
+            lastState = state;
             pauseIntervals = 1;
-            retryAt = Math.min(retryAt, now + intervalNanos);
+            retryAtNanos = Math.min(retryAtNanos, now + intervalNanos);
         }
-        return super.isDue(here, now) && now >= retryAt;
+        return super.isDue(here, now) && now >= retryAtNanos;
     }
 
     @Override
-    void attempted(boolean hasActed, long now) {
+    void onAttemptEnded(boolean hasActed, long now) {
         pauseIntervals = hasActed ? 1 : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
         // The rank makes the members wait for different times, so that those who have blocked each
         // other do not try again together.
-        retryAt = now + (pauseIntervals + (hasActed ? 0 : 2 * rank)) * intervalNanos;
-        awakeUntil = retryAt + AWAKE_INTERVALS * intervalNanos;
+        retryAtNanos = now + (pauseIntervals + (hasActed ? 0 : 2 * rank)) * intervalNanos;
+        pollUntilNanos = retryAtNanos + POLLING_INTERVALS * intervalNanos;
     }
 
     /**
@@ -67,8 +69,8 @@ public final class BackoffReconciler extends ForwardingReconciler {
      * the keyspace's own timers.
      */
     public long idleNanosMax() {
-        return lastCheckAt >= awakeUntil
+        return lastCheckNanos >= pollUntilNanos
                 ? Long.MAX_VALUE
-                : Math.max(intervalNanos, retryAt - lastCheckAt);
+                : Math.max(intervalNanos, retryAtNanos - lastCheckNanos);
     }
 }

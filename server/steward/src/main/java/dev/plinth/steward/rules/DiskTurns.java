@@ -4,22 +4,26 @@ import dev.plinth.steward.survey.Survey;
 import dev.plinth.walio.io.Clock;
 import org.jspecify.annotations.Nullable;
 
-/** Lets the stores of one member do long work on its disk one at a time. Any thread. */
+/**
+ * Lets the stores of one member do long work on its disk one at a time. A store must hold its
+ * {@link Turn} during such work. If the main store has to wait, the next turn is reserved for it
+ * for a while. Any thread.
+ */
 public final class DiskTurns {
     private final Clock clock;
-    private final long reservedNanos;
+    private final long reservationNanos;
 
     // Guarded by this.
-    private @Nullable Turn current;
+    private @Nullable Turn holder;
     private long reservedUntilNanos;
 
     /**
-     * @param reservedNanos for how long no keyspace gets a turn after the main store has asked for
-     *     one in vain
+     * @param reservationNanos if the main store asks for a turn in vain, the next turn is reserved
+     *     for it for this long
      */
-    public DiskTurns(Clock clock, long reservedNanos) {
+    public DiskTurns(Clock clock, long reservationNanos) {
         this.clock = clock;
-        this.reservedNanos = reservedNanos;
+        this.reservationNanos = reservationNanos;
         this.reservedUntilNanos = clock.monotonicNanos();
     }
 
@@ -31,7 +35,7 @@ public final class DiskTurns {
         return new Turn(false);
     }
 
-    /** The handle with which one store takes and leaves its turn. */
+    /** The handle with which one store acquires and releases its turn on the disk. */
     public final class Turn {
         private final boolean isMain;
 
@@ -40,25 +44,25 @@ public final class DiskTurns {
         }
 
         /** Tries to take the turn without waiting, and returns whether the store has it now. */
-        public boolean take() {
+        public boolean tryAcquire() {
             synchronized (DiskTurns.this) {
                 long now = clock.monotonicNanos();
-                if (current == null && (isMain || now - reservedUntilNanos >= 0)) {
-                    current = this;
+                if (holder == null && (isMain || now - reservedUntilNanos >= 0)) {
+                    holder = this;
                 }
                 // If the main store has to wait, reserve the next turn for it.
                 if (isMain) {
-                    reservedUntilNanos = equals(current) ? now : now + reservedNanos;
+                    reservedUntilNanos = equals(holder) ? now : now + reservationNanos;
                 }
-                return equals(current);
+                return equals(holder);
             }
         }
 
         /** Ends the store's turn, if it has one. */
-        public void leave() {
+        public void release() {
             synchronized (DiskTurns.this) {
-                if (equals(current)) {
-                    current = null;
+                if (equals(holder)) {
+                    holder = null;
                 }
             }
         }
@@ -67,23 +71,23 @@ public final class DiskTurns {
          * Wraps a reconciler so that its long steps, which read the whole database, wait for the
          * turn. Its other steps, such as lifting an alarm, need no turn.
          */
-        public Reconciler around(Reconciler reconciler) {
+        public Reconciler wrap(Reconciler reconciler) {
             return new ForwardingReconciler(reconciler) {
                 @Override
                 public Step decide(Survey survey, long now) {
                     Step step = super.decide(survey, now);
                     if (step instanceof Step.Defragment || step instanceof Step.ListPrefixes) {
-                        return take()
+                        return tryAcquire()
                                 ? step
                                 : new Step.Wait("another store of this member has its turn");
                     }
-                    leave();
+                    release();
                     return step;
                 }
 
                 @Override
-                void attempted(boolean hasActed, long now) {
-                    leave();
+                void onAttemptEnded(boolean hasActed, long now) {
+                    release();
                 }
             };
         }

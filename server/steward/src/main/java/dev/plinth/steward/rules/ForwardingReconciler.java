@@ -8,7 +8,8 @@ import java.util.stream.Stream;
 
 /**
  * The base class for wrappers of a reconciler. It passes all calls on, and tells the subclass when
- * an attempt is over.
+ * an attempt is over. In an <em>attempt</em>, a reconciler that is due either takes one step or has
+ * to wait.
  */
 abstract class ForwardingReconciler implements Reconciler {
     private final Reconciler inner;
@@ -22,7 +23,7 @@ abstract class ForwardingReconciler implements Reconciler {
      *
      * @param hasActed whether a step was taken, even if it has failed
      */
-    abstract void attempted(boolean hasActed, long now);
+    abstract void onAttemptEnded(boolean hasActed, long now);
 
     @Override
     public boolean isDue(LocalState here, long now) {
@@ -50,25 +51,25 @@ abstract class ForwardingReconciler implements Reconciler {
     }
 
     @Override
-    public void waits(String reason, long now) {
-        inner.waits(reason, now);
-        attempted(/* hasActed= */ false, now);
+    public void onWait(String reason, long now) {
+        inner.onWait(reason, now);
+        onAttemptEnded(/* hasActed= */ false, now);
     }
 
     @Override
-    public void refused(String reason, long now) {
-        inner.refused(reason, now);
-        attempted(/* hasActed= */ false, now);
+    public void onKeyspaceObjection(String reason, long now) {
+        inner.onKeyspaceObjection(reason, now);
+        onAttemptEnded(/* hasActed= */ false, now);
     }
 
     @Override
-    public void began(LocalState here) {
-        inner.began(here);
+    public void onStepBegan(LocalState here) {
+        inner.onStepBegan(here);
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, LocalState here, long now) {
-        inner.ended(step, outcome, here, now);
-        attempted(/* hasActed= */ true, now);
+    public void onStepEnded(Step step, Outcome outcome, LocalState here, long now) {
+        inner.onStepEnded(step, outcome, here, now);
+        onAttemptEnded(/* hasActed= */ true, now);
     }
 }

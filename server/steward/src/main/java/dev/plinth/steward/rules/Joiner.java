@@ -9,13 +9,14 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gets a member ID from the cluster for a process without usable files, before its member can
- * start. There is one implementation for repairs, and one for the pods of a StatefulSet. One thread
- * calls {@link #turn}.
+ * Lets a process without usable data files join the cluster: it gets the member ID that the process
+ * needs before its member can start. There is one implementation for repairs, and one for the pods
+ * of a StatefulSet. One thread calls {@link #turn}.
  */
 public interface Joiner {
     /**
-     * Returns the report that the process gives at its peer URLs until it has a member. Any thread.
+     * Returns the status report that the process serves at its peer URLs until its member has
+     * started. Any thread.
      */
     Report report();
 

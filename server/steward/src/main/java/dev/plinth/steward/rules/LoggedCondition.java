@@ -25,8 +25,8 @@ public final class LoggedCondition {
     }
 
     /**
-     * Creates a condition that is no part of ordinary work, and may not end unless the operator
-     * acts.
+     * Creates an abnormal condition, which may last until the operator acts. Its {@link #text} says
+     * so.
      */
     public static LoggedCondition forOperator(
             String message, BiConsumer<String, Object[]> logMethod) {
@@ -38,15 +38,15 @@ public final class LoggedCondition {
      * hold.
      */
     public synchronized String text() {
-        String start = needsOperator ? AutopilotStatus.NEEDS_OPERATOR : "";
-        return lastReason.isEmpty() ? "" : start + message + ": " + lastReason;
+        String prefix = needsOperator ? AutopilotStatus.NEEDS_OPERATOR : "";
+        return lastReason.isEmpty() ? "" : prefix + message + ": " + lastReason;
     }
 
     /**
      * Sets the reason, and logs it if it is new. An empty reason means that the condition has
      * ended.
      */
-    public synchronized void because(String reason) {
+    public synchronized void setReason(String reason) {
         if (!reason.isEmpty() && !reason.equals(lastReason)) {
             logMethod.accept(message, new Object[] {"reason", reason});
         }

@@ -9,8 +9,9 @@ import java.util.stream.Stream;
 
 /**
  * One feature of the steward, such as repair or the autopilot. It says when a survey is worth
- * making and which step it wants, and logs what comes of that. Only the steward's thread calls it;
- * {@code now} is the time in nanoseconds since the steward's start.
+ * making and which step it wants, and logs the outcome. Only the steward's thread calls it. In all
+ * methods, {@code here} is this member's own state, and {@code now} is the time in nanoseconds
+ * since the steward's start.
  */
 public interface Reconciler {
     /**
@@ -18,7 +19,7 @@ public interface Reconciler {
      *
      * @param text its result or its error, for the log
      */
-    record Outcome(boolean hasSucceeded, String text, long nanos) {}
+    record Outcome(boolean hasSucceeded, String text, long durationNanos) {}
 
     /**
      * Whether the reconciler wants a survey, which collects the other members' reports. The steward
@@ -49,11 +50,11 @@ public interface Reconciler {
      * Tells the reconciler that no step is taken now: its step is not safe, another member is busy,
      * or it has itself decided to wait. The reason is empty if there is nothing to do.
      */
-    void waits(String reason, long now);
+    void onWait(String reason, long now);
 
     /** Tells the reconciler that its step must wait, because a keyspace objects. */
-    default void refused(String reason, long now) {
-        waits(reason, now);
+    default void onKeyspaceObjection(String reason, long now) {
+        onWait(reason, now);
     }
 
     /** Returns the conditions that say why its steps wait, for the member's report. Any thread. */
@@ -62,10 +63,10 @@ public interface Reconciler {
     }
 
     /** Tells the reconciler that the steward begins the step which it has last decided on. */
-    default void began(LocalState here) {}
+    default void onStepBegan(LocalState here) {}
 
     /**
      * Tells the reconciler that its step has ended. A step that has failed may still take effect.
      */
-    void ended(Step step, Outcome outcome, LocalState here, long now);
+    void onStepEnded(Step step, Outcome outcome, LocalState here, long now);
 }

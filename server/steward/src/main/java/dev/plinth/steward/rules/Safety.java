@@ -17,20 +17,25 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Says which of the steward's steps are safe for its own raft group. The steward takes no step to
- * which this objects.
+ * which this class objects. A member may be:
  *
- * <p>A member is <em>up</em> if it responds and is connected. It is <em>sound</em> if it is also
- * undamaged, not stopping, not suspected of wrong keys, and has just stored an entry. Only a sound
- * member can stand in for another: any other may be unable to commit or apply a change, or to give
- * the right data to a new member. It is <em>lost</em> if its pod waits for another id. A member
- * that does not respond is neither up, sound nor lost.
+ * <ul>
+ *   <li><em>up</em>: it responds and is connected.
+ *   <li><em>sound</em>: it is up, undamaged, not stopping, not suspected of wrong keys, and has
+ *       just stored an entry. Only a sound member can stand in for another. An unsound one may be
+ *       unable to commit or apply a change, or to give the right data to a new member.
+ *   <li><em>lost</em>: it will never run again, because its pod is waiting to join the cluster with
+ *       a new member id.
+ * </ul>
+ *
+ * <p>A member that does not respond is none of these.
  */
 public record Safety(Survey survey) {
     /** The reason if a linearizable read has failed. */
     public static final String NO_QUORUM = "no quorum confirms a leader";
 
     /** The reason if all places for learners are taken. */
-    public static final String NO_ROOM =
+    public static final String TOO_MANY_LEARNERS =
             "there is no room for another learner; raise --max-learners on all members";
 
     /**
@@ -47,17 +52,18 @@ public record Safety(Survey survey) {
     public @Nullable String objection(Step step) {
         String objection =
                 switch (step) {
-                    case Step.Remove(ClusterMember member, _) -> againstRemoval(member);
-                    case Step.Restart() -> againstRepair(survey.newestView(), here().selfId());
-                    case Step.Stop() -> againstStop();
-                    case Step.AddLearner _ -> againstLearner(here().own(), /* replacedId= */ 0);
-                    case Step.Promote(ClusterMember learner) -> againstPromotion(learner);
-                    case Step.HandOver(ClusterMember successor) -> flaw(successor);
+                    case Step.Remove(ClusterMember member, _) -> objectionToRemoval(member);
+                    case Step.Restart() -> objectionToRepair(survey.newestView(), here().selfId());
+                    case Step.Stop() -> objectionToStop();
+                    case Step.AddLearner _ ->
+                            objectionToNewLearner(here().ownReport(), /* replacedId= */ 0);
+                    case Step.Promote(ClusterMember learner) -> objectionToPromotion(learner);
+                    case Step.HandOver(ClusterMember successor) -> whyUnsound(successor);
                     case Step.Defragment _, Step.LiftNoSpace _, Step.ListPrefixes _, Step.Wait _ ->
                             null;
                 };
-        // Every step needs a quorum, except this member's own stop or restart. For those it need
-        // not know the latest state, and it cannot if damage has stalled it.
+        // Every step needs a quorum, except this member's own stop or restart. For those, the
+        // member need not know the latest state, which it cannot learn if damage has stalled it.
         boolean stopsThisMember = step instanceof Step.Restart || step instanceof Step.Stop;
         return objection != null || stopsThisMember || survey.hasQuorum() ? objection : NO_QUORUM;
     }
@@ -69,10 +75,12 @@ public record Safety(Survey survey) {
      * seconds, so it is not enough.
      */
     public boolean isUp(ClusterMember member) {
+        // A foreign member responds, but gives no report, because it runs etcd or an older release.
         boolean responds =
                 report(member) != null
                         || survey.reports().at(member.peerUrls()) instanceof Report.Foreign;
-        // A stalled member has no connection to those that were added after its stall.
+        // A member that is missing from the local list needs no connection. It was added after this
+        // member stalled.
         boolean isConnected =
                 here().isConnectedFor(member.id(), /* nanos= */ 0)
                         || here().member(member.id()) == null;
@@ -80,20 +88,20 @@ public record Safety(Survey survey) {
     }
 
     /** Why a member is not sound; null if it is. */
-    private @Nullable String flaw(ClusterMember member) {
+    private @Nullable String whyUnsound(ClusterMember member) {
         if (isUp(member) && isSuspect(member.id())) {
-            return suspicion(member.id());
+            return corruptAlarmText(member.id());
         }
-        String known = knownFlaw(member);
-        return known != null || hasEvidenceOfStoring(member)
-                ? known
+        String reason = whyUnavailable(member);
+        return reason != null || hasEvidenceOfStoring(member)
+                ? reason
                 : "only a leader that runs this release can tell whether "
                         + here().name(member.id())
                         + " stores entries";
     }
 
     private boolean isSuspect(long id) {
-        return here().suspects(id) && !isAlarmDisarmedElsewhere();
+        return here().mayBeCorrupt(id) && !isAlarmDisarmedElsewhere();
     }
 
     /**
@@ -103,47 +111,50 @@ public record Safety(Survey survey) {
     private boolean isAlarmDisarmedElsewhere() {
         return survey.others()
                 .anyMatch(other ->
-                        other.is(Report.Flag.SUSPECTS_NOBODY)
-                                && other.index() > here().appliedIndex());
+                        other.hasFlag(Report.Flag.SUSPECTS_NOBODY)
+                                && other.commitIndex() > here().appliedIndex());
     }
 
-    private String suspicion(long id) {
+    private String corruptAlarmText(long id) {
         return here().name(id) + " may have wrong keys (alarm CORRUPT)";
     }
 
-    /** Why the quorum cannot rely on a member, whatever its keys are; null if nothing is known. */
-    private @Nullable String knownFlaw(ClusterMember member) {
+    /**
+     * Why a member cannot help to commit entries; null if no reason is known. CORRUPT alarms do not
+     * count here.
+     */
+    private @Nullable String whyUnavailable(ClusterMember member) {
         Report.Running report = report(member);
         String name = here().name(member.id());
         if (!isUp(member)) {
             return name + " is down";
         }
-        if (report != null && report.is(Report.Flag.DAMAGED)) {
+        if (report != null && report.hasFlag(Report.Flag.DAMAGED)) {
             return name + " is damaged";
         }
-        if (report != null && report.is(Report.Flag.STOPPING)) {
+        if (report != null && report.hasFlag(Report.Flag.STOPPING)) {
             return name + " is stopping";
         }
         return hasCaughtUp(member) ? null : name + " is catching up, or cannot store entries";
     }
 
     /**
-     * Whether a member has started, which its name shows, and has stored the entry at the survey's
-     * {@code recentIndex}. If nobody reports what it has stored, it is enough that the entry is
-     * committed.
+     * Whether a member has started, and has stored the entry at the survey's {@code recentIndex}. A
+     * member has no name until it has started. If no report says what the member has stored, it is
+     * enough that the entry is committed.
      */
     private boolean hasCaughtUp(ClusterMember member) {
-        return !member.name().isEmpty() && hasStored(member);
+        return !member.name().isEmpty() && hasStoredRecentEntry(member);
     }
 
-    private boolean hasStored(ClusterMember member) {
+    private boolean hasStoredRecentEntry(ClusterMember member) {
         return survey.storedIndex(member.id()).orElse(survey.committedIndex())
                 >= survey.recentIndex();
     }
 
     /**
-     * Whether there is evidence of what a member stores: a report, or that it leads. Leading is
-     * evidence because an etcd commits nothing while its disk hangs, and release 0.4.0 then gives
+     * Whether it is known what a member stores: from a report, or because the member leads. A
+     * leader with a hung disk would be noticed: etcd then commits nothing, and release 0.4.0 gives
      * up the leadership.
      */
     private boolean hasEvidenceOfStoring(ClusterMember member) {
@@ -157,9 +168,10 @@ public record Safety(Survey survey) {
     public boolean awaitsMembers(Step step) {
         Stream<ClusterMember> learner =
                 step instanceof Step.Promote(ClusterMember one) ? Stream.of(one) : Stream.empty();
-        Report.Running view = step instanceof Step.Restart ? survey.newestView() : here().own();
+        Report.Running view =
+                step instanceof Step.Restart ? survey.newestView() : here().ownReport();
         return Stream.concat(view.voters().stream(), learner)
-                .anyMatch(member -> isUp(member) && !hasStored(member));
+                .anyMatch(member -> isUp(member) && !hasStoredRecentEntry(member));
     }
 
     /** Whether a member will never run again, because its pod waits for another id. */
@@ -171,58 +183,58 @@ public record Safety(Survey survey) {
     // --- the quorum ---
 
     /**
-     * Whether the voters that pass {@code counts} are a majority of all voters.
+     * Whether the voters that pass {@code qualifies} are a majority of all voters.
      *
      * @param exceptId a member that never counts; 0 for none
      */
     private static boolean isMajority(
-            List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> counts) {
-        return Quorum.isMajority(count(voters, exceptId, counts), voters.size());
+            List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> qualifies) {
+        return Quorum.isMajority(count(voters, exceptId, qualifies), voters.size());
     }
 
     private static long count(
-            List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> counts) {
-        return voters.stream().filter(voter -> voter.id() != exceptId).filter(counts).count();
+            List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> qualifies) {
+        return voters.stream().filter(voter -> voter.id() != exceptId).filter(qualifies).count();
     }
 
     private boolean isSound(ClusterMember member) {
-        return flaw(member) == null;
+        return whyUnsound(member) == null;
     }
 
-    private @Nullable String againstRemoval(ClusterMember member) {
-        List<ClusterMember> voters = here().own().voters();
+    private @Nullable String objectionToRemoval(ClusterMember member) {
+        List<ClusterMember> voters = here().ownReport().voters();
         if (survey.reports().at(member.peerUrls()) instanceof Report.Damaged) {
-            return againstRepair(here().own(), member.id());
+            return objectionToRepair(here().ownReport(), member.id());
         }
         // A lost member has no data that could be missed, and a sound member needs its place. So
         // for its removal, the others only have to be up.
-        Predicate<ClusterMember> counts = isLost(member) ? this::isUp : this::isSound;
-        long others = count(voters, member.id(), counts);
+        Predicate<ClusterMember> qualifies = isLost(member) ? this::isUp : this::isSound;
+        long others = count(voters, member.id(), qualifies);
         // A voter that is up helps to commit its own removal, even if it is not sound.
         boolean isSafe =
                 member.isLearner()
                         ? Quorum.isMajority(others, voters.size())
                         : Quorum.survivesRemoval(voters.size(), others, isUp(member));
-        return isSafe ? null : flaws(voters, member.id(), this::flaw);
+        return isSafe ? null : joinReasons(voters, member.id(), this::whyUnsound);
     }
 
     /**
      * Objects to a repair unless the sound voters are a majority. Without a sound majority, the
      * damaged files may have the last intact copy of some writes.
      */
-    private @Nullable String againstRepair(Report.Running view, long damagedId) {
+    private @Nullable String objectionToRepair(Report.Running view, long damagedId) {
         List<ClusterMember> voters = view.voters();
         if (isMajority(voters, damagedId, this::isSound)) {
-            return againstLearner(view, damagedId);
+            return objectionToNewLearner(view, damagedId);
         }
-        String flaws = flaws(voters, damagedId, this::flaw);
+        String reasons = joinReasons(voters, damagedId, this::whyUnsound);
         return String.format(
                 Locale.ROOT,
                 "%d of %d voters are reached without the damaged member, %d are needed%s",
                 count(voters, damagedId, this::isSound),
                 voters.size(),
                 Quorum.size(voters.size()),
-                flaws.isEmpty() ? "" : ": " + flaws);
+                reasons.isEmpty() ? "" : ": " + reasons);
     }
 
     /**
@@ -230,20 +242,20 @@ public record Safety(Survey survey) {
      * data, so the others only have to vote. A voter counts even if nobody can tell what it stores,
      * because waiting would bring no proof, and would only end when the kubelet kills this pod.
      */
-    private @Nullable String againstStop() {
-        List<ClusterMember> voters = here().own().voters();
-        return isMajority(voters, here().selfId(), voter -> knownFlaw(voter) == null)
+    private @Nullable String objectionToStop() {
+        List<ClusterMember> voters = here().ownReport().voters();
+        return isMajority(voters, here().selfId(), voter -> whyUnavailable(voter) == null)
                 ? null
-                : flaws(voters, here().selfId(), this::knownFlaw);
+                : joinReasons(voters, here().selfId(), this::whyUnavailable);
     }
 
     /**
-     * Whether the quorum gains anything if this member waits before it stops. It gains nothing if
-     * this member is no voter, or if the quorum is lost anyway. Nor does it with one or two voters,
-     * which never have a quorum while one of them is away.
+     * Whether delaying this member's stop could preserve the quorum. It cannot if this member is no
+     * voter, if the quorum is lost anyway, or if there are only one or two voters, which never have
+     * a quorum while one of them is away.
      */
-    public boolean isWorthStaying() {
-        List<ClusterMember> voters = here().own().voters();
+    public boolean isWorthDelayingStop() {
+        List<ClusterMember> voters = here().ownReport().voters();
         return voters.size() > 2
                 && here().otherVoters().size() < voters.size()
                 && isMajority(voters, /* exceptId= */ 0, this::isUp);
@@ -265,21 +277,21 @@ public record Safety(Survey survey) {
      *
      * @param replacedId the member that the learner replaces; 0 for none
      */
-    private @Nullable String againstLearner(Report.Running view, long replacedId) {
+    private @Nullable String objectionToNewLearner(Report.Running view, long replacedId) {
         // A damaged leader stops leading before its repair.
         if (view.leaderId() != 0 && view.leaderId() != replacedId && isSuspect(view.leaderId())) {
-            return "the leader " + suspicion(view.leaderId());
+            return "the leader " + corruptAlarmText(view.leaderId());
         }
         return count(view.members(), replacedId, ClusterMember::isLearner) < view.learnersMax()
                 ? null
-                : NO_ROOM;
+                : TOO_MANY_LEARNERS;
     }
 
-    private @Nullable String againstPromotion(ClusterMember learner) {
+    private @Nullable String objectionToPromotion(ClusterMember learner) {
         Report.Running report = report(learner);
-        return report != null && report.is(Report.Flag.REPLICA)
+        return report != null && report.hasFlag(Report.Flag.REPLICA)
                 ? here().name(learner.id()) + " is a replica"
-                : flaw(learner);
+                : whyUnsound(learner);
     }
 
     // --- maintenance tasks ---
@@ -288,23 +300,23 @@ public record Safety(Survey survey) {
      * Why the cluster is not well enough for work that can wait; null if it is. All other voters
      * must be sound, and must have been connected for some time.
      */
-    public @Nullable String trouble(long steadyNanos) {
+    public @Nullable String healthProblem(long steadyNanos) {
         if (!survey.hasQuorum() || here().leaderId() == 0) {
             return NO_QUORUM;
         }
-        if (!here().alarmed(AlarmType.CORRUPT).isEmpty()) {
+        if (!here().membersWithAlarm(AlarmType.CORRUPT).isEmpty()) {
             return "the alarm CORRUPT is raised";
         }
         for (ClusterMember voter : here().otherVoters()) {
-            String trouble = trouble(voter, steadyNanos);
-            if (trouble != null) {
-                return "member " + trouble;
+            String problem = healthProblem(voter, steadyNanos);
+            if (problem != null) {
+                return "member " + problem;
             }
         }
         return null;
     }
 
-    private @Nullable String trouble(ClusterMember voter, long steadyNanos) {
+    private @Nullable String healthProblem(ClusterMember voter, long steadyNanos) {
         String name = here().name(voter.id());
         if (!isUp(voter)) {
             return name + " does not respond";
@@ -313,33 +325,33 @@ public record Safety(Survey survey) {
             return name + " has only just connected";
         }
         Report.Running report = report(voter);
-        if (report != null && report.pilot() != null) {
+        if (report != null && report.autopilot() != null) {
             if (report.leaderId() != here().leaderId()) {
                 return name + " does not follow the same leader";
             }
-            if (report.pilot().appliedIndex() < here().appliedIndex() - APPLY_LAG_MAX) {
+            if (report.autopilot().appliedIndex() < here().appliedIndex() - APPLY_LAG_MAX) {
                 return name + " is catching up";
             }
         }
         // A maintenance task takes no voter away, so it needs no evidence of what this voter
         // stores.
-        return knownFlaw(voter);
+        return whyUnavailable(voter);
     }
 
-    /** Joins the flaws of all voters but {@code exceptId} into one reason. */
-    private static String flaws(
+    /** Joins the reasons of all voters but {@code exceptId} into one text. */
+    private static String joinReasons(
             List<ClusterMember> voters,
             long exceptId,
-            Function<ClusterMember, @Nullable String> flaw) {
+            Function<ClusterMember, @Nullable String> reasonOf) {
         return voters.stream()
                 .filter(voter -> voter.id() != exceptId)
-                .map(flaw)
+                .map(reasonOf)
                 .filter(Objects::nonNull)
                 .collect(Collectors.joining(", "));
     }
 
     private Report.@Nullable Running report(ClusterMember member) {
-        return member.id() == here().selfId() ? here().own() : survey.reports().of(member);
+        return member.id() == here().selfId() ? here().ownReport() : survey.reports().of(member);
     }
 
     private LocalState here() {

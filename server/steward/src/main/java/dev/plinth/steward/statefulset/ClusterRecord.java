@@ -14,7 +14,7 @@ public record ClusterRecord(String clusterId, String recoverFrom) {
     static final String RECOVER_FROM = "recover-from";
 
     /** Whether the record names a cluster other than the one with this ID. */
-    boolean excludes(String id) {
+    boolean namesOtherClusterThan(String id) {
         return !clusterId.isEmpty() && !clusterId.equals(id);
     }
 }

@@ -14,13 +14,13 @@ public final class Kubernetes {
     /** The requests to the API server, which throw if they fail. */
     public interface Api {
         /** The number of pods in the voters' StatefulSet. */
-        SetSize size() throws IOException;
+        StatefulSetSize voterSetSize() throws IOException;
 
         /**
          * The wanted number of pods in the second StatefulSet, which runs the cluster's read
          * replicas; 0 if that set does not exist.
          */
-        int replicaCount() throws IOException;
+        int readReplicaCount() throws IOException;
 
         /** The content of the cluster's ConfigMap. */
         ClusterRecord record() throws IOException;
@@ -30,7 +30,7 @@ public final class Kubernetes {
          *
          * @throws IOException also if the record is no longer the expected one
          */
-        void replace(ClusterRecord expected, ClusterRecord next) throws IOException;
+        void replaceRecord(ClusterRecord expected, ClusterRecord next) throws IOException;
     }
 
     private interface Request<T> {
@@ -53,12 +53,12 @@ public final class Kubernetes {
         this.writeFailure = new LoggedCondition("cannot change the cluster's ConfigMap", log::warn);
     }
 
-    @Nullable SetSize size() {
-        return attempt(api::size, sizeFailure);
+    @Nullable StatefulSetSize voterSetSize() {
+        return attempt(api::voterSetSize, sizeFailure);
     }
 
-    @Nullable Integer replicaCount() {
-        return attempt(api::replicaCount, replicasFailure);
+    @Nullable Integer readReplicaCount() {
+        return attempt(api::readReplicaCount, replicasFailure);
     }
 
     @Nullable ClusterRecord record() {
@@ -69,10 +69,10 @@ public final class Kubernetes {
      * Changes the record if it is still the expected one. Returns whether it now equals {@code
      * next}.
      */
-    boolean replace(ClusterRecord expected, ClusterRecord next) {
+    boolean replaceRecord(ClusterRecord expected, ClusterRecord next) {
         Request<ClusterRecord> change =
                 () -> {
-                    api.replace(expected, next);
+                    api.replaceRecord(expected, next);
                     return next;
                 };
         return expected.equals(next) || attempt(change, writeFailure) != null;
@@ -81,10 +81,10 @@ public final class Kubernetes {
     private static <T> @Nullable T attempt(Request<T> request, LoggedCondition failure) {
         try {
             T result = request.send();
-            failure.because("");
+            failure.setReason("");
             return result;
         } catch (IOException e) {
-            failure.because(String.valueOf(e.getMessage()));
+            failure.setReason(String.valueOf(e.getMessage()));
             return null;
         }
     }

@@ -35,30 +35,35 @@ final class KubernetesApi implements Kubernetes.Api {
     private static final int RESPONSE_BYTES_MAX = 2 << 20;
 
     private final String server;
-    private final Path account;
+    private final Path serviceAccountDir;
     private final PodNames names;
     private byte[] trustedPem = new byte[0];
-    private @Nullable SSLSocketFactory sockets;
+    private @Nullable SSLSocketFactory socketFactory;
 
     /**
      * @param server the API server's URL
-     * @param account the folder with the files {@code token}, {@code ca.crt} and {@code namespace}
+     * @param serviceAccountDir the folder with the files {@code token}, {@code ca.crt} and {@code
+     *     namespace}
      */
-    KubernetesApi(String server, Path account, PodNames names) {
+    KubernetesApi(String server, Path serviceAccountDir, PodNames names) {
         this.server = server;
-        this.account = account;
+        this.serviceAccountDir = serviceAccountDir;
         this.names = names;
     }
 
     @Override
-    public SetSize size() throws IOException {
+    public StatefulSetSize voterSetSize() throws IOException {
         return size(names.set());
     }
 
+    /**
+     * The wanted size of the separate StatefulSet for replicas (learners that serve all calls), or
+     * 0 if it does not exist.
+     */
     @Override
-    public int replicaCount() throws IOException {
+    public int readReplicaCount() throws IOException {
         try {
-            return size(names.replicaSet()).wanted();
+            return size(names.replicasSetName()).wanted();
         } catch (IOException e) {
             // send() wraps each failure, to add the URL.
             if (e.getCause() instanceof NotFound) {
@@ -76,30 +81,31 @@ final class KubernetesApi implements Kubernetes.Api {
         }
     }
 
-    private SetSize size(String set) throws IOException {
+    private StatefulSetSize size(String set) throws IOException {
         return send(
                 path("/apis/apps/v1", "statefulsets/" + set + "/scale"),
                 /* body= */ null,
-                scale -> new SetSize(replicas(scale, "spec"), replicas(scale, "status")));
+                scale -> new StatefulSetSize(podCount(scale, "spec"), podCount(scale, "status")));
     }
 
     @Override
     public ClusterRecord record() throws IOException {
-        return send(recordPath(), /* body= */ null, KubernetesApi::record);
+        return send(recordPath(), /* body= */ null, KubernetesApi::parseRecord);
     }
 
     @Override
-    public void replace(ClusterRecord expected, ClusterRecord next) throws IOException {
-        // An empty object stands for a ConfigMap with another record than the expected one.
+    public void replaceRecord(ClusterRecord expected, ClusterRecord next) throws IOException {
+        // Read the ConfigMap. If it does not hold the expected record, the result is an empty
+        // object.
         JsonObject configMap =
                 send(
                         recordPath(),
                         /* body= */ null,
-                        found -> record(found).equals(expected) ? found : new JsonObject());
+                        found -> parseRecord(found).equals(expected) ? found : new JsonObject());
         if (configMap.isEmpty()) {
-            throw new IOException("ConfigMap " + names.recordName() + " has just changed");
+            throw new IOException("ConfigMap " + names.configMapName() + " has just changed");
         }
-        JsonObject data = object(configMap, "data");
+        JsonObject data = objectOrEmpty(configMap, "data");
         data.addProperty(ClusterRecord.CLUSTER_ID, next.clusterId());
         data.addProperty(ClusterRecord.RECOVER_FROM, next.recoverFrom());
         configMap.add("data", data);
@@ -108,7 +114,7 @@ final class KubernetesApi implements Kubernetes.Api {
     }
 
     private String recordPath() throws IOException {
-        return path("/api/v1", "configmaps/" + names.recordName());
+        return path("/api/v1", "configmaps/" + names.configMapName());
     }
 
     private String path(String group, String resource) throws IOException {
@@ -116,29 +122,30 @@ final class KubernetesApi implements Kubernetes.Api {
     }
 
     private String accountFile(String name) throws IOException {
-        return Files.readString(account.resolve(name)).strip();
+        return Files.readString(serviceAccountDir.resolve(name)).strip();
     }
 
-    private static ClusterRecord record(JsonObject configMap) {
-        JsonObject data = object(configMap, "data");
+    private static ClusterRecord parseRecord(JsonObject configMap) {
+        JsonObject data = objectOrEmpty(configMap, "data");
         return new ClusterRecord(
-                text(data, ClusterRecord.CLUSTER_ID), text(data, ClusterRecord.RECOVER_FROM));
+                textOrEmpty(data, ClusterRecord.CLUSTER_ID),
+                textOrEmpty(data, ClusterRecord.RECOVER_FROM));
     }
 
     /**
      * Reads the number of pods from the {@code spec} or {@code status} of a scale. Kubernetes
      * leaves out a field whose value is 0.
      */
-    private static int replicas(JsonObject scale, String part) {
-        JsonElement count = object(scale, part).get("replicas");
+    private static int podCount(JsonObject scale, String part) {
+        JsonElement count = objectOrEmpty(scale, part).get("replicas");
         return count == null ? 0 : count.getAsInt();
     }
 
-    private static JsonObject object(JsonObject json, String name) {
+    private static JsonObject objectOrEmpty(JsonObject json, String name) {
         return json.get(name) instanceof JsonObject part ? part : new JsonObject();
     }
 
-    private static String text(JsonObject json, String name) {
+    private static String textOrEmpty(JsonObject json, String name) {
         JsonElement value = json.get(name);
         return value == null ? "" : value.getAsString().strip();
     }
@@ -178,7 +185,7 @@ final class KubernetesApi implements Kubernetes.Api {
     private static String errorMessageOf(String response) {
         try {
             return JsonParser.parseString(response) instanceof JsonObject status
-                    ? text(status, "message")
+                    ? textOrEmpty(status, "message")
                     : "";
         } catch (JsonParseException _) {
             return "";
@@ -189,7 +196,7 @@ final class KubernetesApi implements Kubernetes.Api {
         var call =
                 (HttpsURLConnection)
                         URI.create(server + path).toURL().openConnection(Proxy.NO_PROXY);
-        call.setSSLSocketFactory(sockets());
+        call.setSSLSocketFactory(socketFactory());
         call.setConnectTimeout(TIMEOUT_MILLIS);
         call.setReadTimeout(TIMEOUT_MILLIS);
         call.setInstanceFollowRedirects(false);
@@ -201,11 +208,11 @@ final class KubernetesApi implements Kubernetes.Api {
     }
 
     /** Returns the same factory while the CAs are the same, so that connections are reused. */
-    private synchronized SSLSocketFactory sockets() throws IOException {
-        Path file = account.resolve("ca.crt");
+    private synchronized SSLSocketFactory socketFactory() throws IOException {
+        Path file = serviceAccountDir.resolve("ca.crt");
         byte[] pem = Files.readAllBytes(file);
-        if (sockets != null && Arrays.equals(pem, trustedPem)) {
-            return sockets;
+        if (socketFactory != null && Arrays.equals(pem, trustedPem)) {
+            return socketFactory;
         }
         try {
             KeyStore store = KeyStore.getInstance("PKCS12");
@@ -217,9 +224,9 @@ final class KubernetesApi implements Kubernetes.Api {
             trust.init(store);
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(null, trust.getTrustManagers(), null);
-            sockets = context.getSocketFactory();
+            socketFactory = context.getSocketFactory();
             trustedPem = pem;
-            return sockets;
+            return socketFactory;
         } catch (GeneralSecurityException | PemException e) {
             throw new IOException(file + ": " + e.getMessage(), e);
         }

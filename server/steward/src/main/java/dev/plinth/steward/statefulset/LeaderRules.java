@@ -13,8 +13,10 @@ import java.util.stream.IntStream;
  * Decides on the leader's next change of the membership, so that each pod of the StatefulSet
  * becomes one voter. A pod that does not respond stays a member, however long that lasts. Members
  * that are not pods of the set are never changed.
+ *
+ * @param survey the reports that this member has just collected from the others
  */
-record LeaderRules(SetState set, SetSize size, Survey survey) {
+record LeaderRules(StatefulSetState set, StatefulSetSize size, Survey survey) {
 
     /**
      * Returns the first step that is wanted and safe. Removals come first, because a pod that
@@ -30,7 +32,7 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
         }
         // Those that are down go first, since that makes it easier to keep the quorum.
         otherPodMembers().stream()
-                .filter(member -> !stays(member))
+                .filter(member -> !staysInSet(member))
                 .sorted(Comparator.comparing(safety::isUp))
                 .forEach(member ->
                         wanted.add(new Step.Remove(member, "the StatefulSet was scaled down")));
@@ -43,16 +45,16 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                                         each -> !each.isLearner() && survey.isCold(each.id())))
                         .toList();
         for (ClusterMember member : warmFirst) {
-            if (stays(member) && member.isLearner()) {
+            if (staysInSet(member) && member.isLearner()) {
                 wanted.add(new Step.Promote(member));
-            } else if (stays(member) && size.excludes(set.names().own())) {
+            } else if (staysInSet(member) && size.excludes(set.names().ownNumber())) {
                 // The leader's own pod must leave, so it hands over. The successor will remove it.
                 wanted.add(new Step.HandOver(member));
             }
         }
         Step step =
                 wanted.stream().filter(safety::allows).findFirst().orElseGet(this::addPodOrWait);
-        // If steps are wanted but none is safe, add to the reason why the first one is not.
+        // If this is a wait although steps are wanted, append why the first of them is unsafe.
         return step instanceof Step.Wait(String reason) && !wanted.isEmpty()
                 ? new Step.Wait(
                         (reason.isEmpty() ? "" : reason + ": ")
@@ -61,8 +63,9 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
     }
 
     /**
-     * Adds the next pod that asks to join, unless a learner awaits its vote. Once all voters are in
-     * place, it goes on to the replicas.
+     * Returns the step that adds the next pod that asks to join. While a learner awaits its
+     * promotion, it returns a wait instead. Once all voters are in place, {@link ReplicaRules}
+     * decides about the read replicas.
      */
     private Step addPodOrWait() {
         for (ClusterMember member : otherPodMembers()) {
@@ -70,26 +73,29 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 return new Step.Wait(set.names().name(member) + " is not a voter yet");
             }
         }
-        List<Integer> taken = podMembers().stream().map(set.names()::ordinalOf).toList();
+        List<Integer> ordinalsInUse = podMembers().stream().map(set.names()::ordinalOf).toList();
         List<Integer> vacant =
-                IntStream.range(0, size.wanted()).boxed().filter(i -> !taken.contains(i)).toList();
+                IntStream.range(0, size.wanted())
+                        .boxed()
+                        .filter(i -> !ordinalsInUse.contains(i))
+                        .toList();
         Step add = set.stepToAdd(vacant, survey);
         if (add != null) {
             return add;
         }
         for (ClusterMember member : podMembers()) {
-            if (!stays(member)) {
+            if (!staysInSet(member)) {
                 return new Step.Wait(
                         "without %s, too few voters would be up"
                                 .formatted(set.names().name(member)));
             }
         }
-        return vacant.isEmpty() && set.replicas() != null
+        return vacant.isEmpty() && set.replicaPodCount() != null
                 ? new ReplicaRules(set, survey).decide()
                 : set.stepToWaitFor(vacant);
     }
 
-    private boolean stays(ClusterMember member) {
+    private boolean staysInSet(ClusterMember member) {
         return !size.excludes(set.names().ordinalOf(member));
     }
 

@@ -24,14 +24,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * A Plinth process that runs as a pod of a Kubernetes StatefulSet. It can run several members, one
  * after the other: when the cluster has removed the pod's member, the pod waits until the leader
- * adds a new one.
+ * adds a new one. A ConfigMap holds the {@link ClusterRecord}, which says which cluster the pods
+ * belong to.
  */
 public final class Pod {
     private static final Path SERVICE_ACCOUNT =
             Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
 
     /** The ways in which the pod can end its member. Each method returns at once. */
-    public interface Ends {
+    public interface MemberLifecycle {
         /**
          * Stops the member and starts anew in this process; see {@link RunningMember#startAgain}.
          */
@@ -42,7 +43,7 @@ public final class Pod {
     }
 
     /** Why the present member ends; {@code NONE} while it keeps running. */
-    private enum End {
+    private enum EndReason {
         NONE,
         REMOVED,
         RECOVERING,
@@ -53,18 +54,18 @@ public final class Pod {
     final PodNames names;
     final Kubernetes kubernetes;
     final Log log;
-    private final Executor blocking;
-    private volatile End end = End.NONE;
+    private final Executor apiExecutor;
+    private volatile EndReason endReason = EndReason.NONE;
 
     /**
-     * @param blocking runs the requests to the API server while a member runs
+     * @param apiExecutor runs the requests to the API server while a member runs
      */
-    public Pod(ServerConfig config, Kubernetes.Api api, Executor blocking, Log log)
+    public Pod(ServerConfig config, Kubernetes.Api api, Executor apiExecutor, Log log)
             throws ConfigException {
         this.config = config;
         this.names = names(config);
         this.kubernetes = new Kubernetes(api, log);
-        this.blocking = blocking;
+        this.apiExecutor = apiExecutor;
         this.log = log;
     }
 
@@ -112,35 +113,45 @@ public final class Pod {
     }
 
     public String url() {
-        return names.url(names.own());
+        return names.url(names.ownNumber());
     }
 
     /** The peer URLs of the other pods that should vote. Blocks. */
     public List<String> otherUrls() {
-        return new SetState(names, kubernetes.size(), /* record= */ null, /* replicas= */ null)
+        return new StatefulSetState(
+                        names,
+                        kubernetes.voterSetSize(),
+                        /* record= */ null,
+                        /* replicaPodCount= */ null)
                 .otherUrls();
     }
 
     /** Asks the API server for the StatefulSet's size and for the ConfigMap. Blocks. */
-    SetState sizeAndRecord() {
-        SetSize size = kubernetes.size();
-        return new SetState(
-                names, size, size == null ? null : kubernetes.record(), /* replicas= */ null);
+    StatefulSetState fetchSizeAndRecord() {
+        StatefulSetSize size = kubernetes.voterSetSize();
+        return new StatefulSetState(
+                names,
+                size,
+                size == null ? null : kubernetes.record(),
+                /* replicaPodCount= */ null);
     }
 
     /** Runs requests to the API server, which the steward's thread must not wait for. */
     <T> CompletableFuture<T> inBackground(Supplier<T> requests) {
-        return CompletableFuture.supplyAsync(requests, blocking);
+        return CompletableFuture.supplyAsync(requests, apiExecutor);
     }
 
-    /** Whether the pod must wait for a member, because it has none or the cluster removed it. */
+    /**
+     * Whether the pod must wait until the leader adds a member for it, because it has none or the
+     * cluster has removed it.
+     */
     public boolean needsToJoin(DataDir dir) throws StartException {
-        return end == End.REMOVED || !dir.hasWal();
+        return endReason == EndReason.REMOVED || !dir.hasWal();
     }
 
     /** Whether the next start makes this member the only one. */
     public boolean isRecovering() {
-        return end == End.RECOVERING;
+        return endReason == EndReason.RECOVERING;
     }
 
     /**
@@ -150,13 +161,13 @@ public final class Pod {
      *     cluster. Without the second check, old volumes could start their former cluster beside
      *     the current one
      */
-    public void opened(Disk disk, DataDir dir, Membership membership)
+    public void onFilesOpened(Disk disk, DataDir dir, Membership membership)
             throws StartException, IOException {
-        end = End.NONE;
+        endReason = EndReason.NONE;
         String clusterId = MemberIds.text(membership.clusterId());
         ClusterRecord record = kubernetes.record();
-        if (record != null && record.excludes(clusterId)) {
-            throw otherCluster(clusterId, record);
+        if (record != null && record.namesOtherClusterThan(clusterId)) {
+            throw wrongClusterError(clusterId, record);
         }
         requireSameUrl(membership.localId(), membership.view().members());
         // The log exists now, so a pod that was founding the cluster can delete its note of that.
@@ -166,12 +177,13 @@ public final class Pod {
     /**
      * Fails the start if the pod's peer URL differs from the one that the cluster knows. The Helm
      * chart cannot detect a change of peer TLS or of the domain if a tool such as Argo CD applies
-     * it. A pod that fails stops the rollout before the change has cut off the other members too.
+     * the change. Failing this pod stops the rollout before the change has cut off the other
+     * members too.
      */
     private void requireSameUrl(long memberId, Map<Long, ClusterMember> members)
             throws StartException {
         ClusterMember self = members.get(memberId);
-        String host = "://" + names.name(names.own()) + ".";
+        String host = "://" + names.name(names.ownNumber()) + ".";
         // Only a URL that has this pod's name, but another scheme or domain, is a problem.
         if (self == null
                 || self.peerUrls().contains(url())
@@ -195,39 +207,39 @@ public final class Pod {
                 "plinth ctl member update " + MemberIds.text(memberId) + " --peer-urls " + url());
     }
 
-    private StartException otherCluster(String clusterId, ClusterRecord record) {
+    private StartException wrongClusterError(String clusterId, ClusterRecord record) {
         return new StartException(
                 ("%s has data of cluster %s, but ConfigMap %s names cluster %s; to let this pod join"
                                 + " that cluster, delete its volume")
                         .formatted(
                                 config.identity().dataDir(),
                                 clusterId,
-                                names.recordName(),
+                                names.configMapName(),
                                 record.clusterId()));
     }
 
     /** Call this when the cluster has removed the member, and then start again. Any thread. */
-    public void removed() {
+    public void onRemoved() {
         log.info("the cluster has removed this pod's member");
-        end = End.REMOVED;
+        endReason = EndReason.REMOVED;
     }
 
     /** Restarts the member as the only one of its cluster, after the loss of the quorum. */
-    void recover(Ends ends) {
+    void recover(MemberLifecycle lifecycle) {
         log.warn("continuing as the only member, as the ConfigMap asks");
-        end = End.RECOVERING;
-        ends.startAgain(/* isRepair= */ false);
+        endReason = EndReason.RECOVERING;
+        lifecycle.startAgain(/* isRepair= */ false);
     }
 
-    void failBesideOtherCluster(String clusterId, ClusterRecord record, Ends ends) {
-        StartException failure = otherCluster(clusterId, record);
+    void failForWrongCluster(String clusterId, ClusterRecord record, MemberLifecycle lifecycle) {
+        StartException failure = wrongClusterError(clusterId, record);
         log.error("stopping the member", "error", failure.getMessage());
-        end = End.FAILED;
-        ends.fail(failure);
+        endReason = EndReason.FAILED;
+        lifecycle.fail(failure);
     }
 
     /** Whether the present member was removed, has failed, or must restart for a recovery. */
     boolean hasEnded() {
-        return end != End.NONE;
+        return endReason != EndReason.NONE;
     }
 }

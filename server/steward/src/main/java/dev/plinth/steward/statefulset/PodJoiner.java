@@ -25,9 +25,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gets a member for a pod that has none, by founding the cluster or by joining it. It asks the
- * other pods and follows the {@link StartRules}, however long that takes. The files of a former
- * member stay untouched until the cluster has added the new one.
+ * Makes a pod without a usable member into a member of the cluster, by founding the cluster or by
+ * joining it. It asks the other pods and follows the {@link StartRules}, however long that takes.
+ * The files of a former member stay untouched until the cluster has added the new one.
  */
 public final class PodJoiner implements Joiner {
     private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(250);
@@ -35,7 +35,7 @@ public final class PodJoiner implements Joiner {
     private static final long PAUSE_NANOS_GROWTH = TimeUnit.MILLISECONDS.toNanos(25);
 
     /** One attempt: the API server's answers, and the pending reports of the other pods. */
-    private record Round(SetState set, CompletableFuture<Reports> reports) {}
+    private record Round(StatefulSetState set, CompletableFuture<Reports> reports) {}
 
     private final Pod pod;
     private final Peers peers;
@@ -46,7 +46,7 @@ public final class PodJoiner implements Joiner {
     private volatile Report.Waiting report;
     private @Nullable Round round;
     private long pauseNanos = PAUSE_NANOS_MIN;
-    private long askAtNanos;
+    private long nextRoundNanos;
 
     /**
      * @param random makes new member IDs, so it must not give the same numbers in another process
@@ -61,7 +61,7 @@ public final class PodJoiner implements Joiner {
         this.random = random;
         this.waiting = new LoggedCondition("waiting to become a member", pod.log::info);
         this.report = new Report.Waiting(newId(random), volume.hasFiles());
-        this.askAtNanos = clock.monotonicNanos();
+        this.nextRoundNanos = clock.monotonicNanos();
     }
 
     private static long newId(RandomGenerator random) {
@@ -75,8 +75,8 @@ public final class PodJoiner implements Joiner {
 
     @Override
     public @Nullable StartPlan turn() throws StartException, IOException {
-        if (round == null && clock.monotonicNanos() - askAtNanos >= 0) {
-            SetState set = pod.sizeAndRecord();
+        if (round == null && clock.monotonicNanos() - nextRoundNanos >= 0) {
+            StatefulSetState set = pod.fetchSizeAndRecord();
             round = new Round(set, Reports.ask(peers, set.otherUrls()));
         }
         Round current = round;
@@ -84,7 +84,7 @@ public final class PodJoiner implements Joiner {
             return null;
         }
         round = null;
-        askAtNanos = clock.monotonicNanos() + pauseNanos;
+        nextRoundNanos = clock.monotonicNanos() + pauseNanos;
         pauseNanos = Math.min(pauseNanos + PAUSE_NANOS_GROWTH, PAUSE_NANOS_MAX);
 
         // The volume has a token if this pod was founding a cluster when it last stopped.
@@ -92,40 +92,42 @@ public final class PodJoiner implements Joiner {
         String foundingClusterId = token.isEmpty() ? "" : clusterId(planOfNewCluster(token));
         switch (new StartRules(report, foundingClusterId, current.set(), current.reports().join())
                 .decide()) {
-            case StartRules.Found(ClusterRecord record) -> {
-                return foundCluster(record, token);
+            case StartRules.Bootstrap(ClusterRecord record) -> {
+                return bootstrapCluster(record, token);
             }
-            case StartRules.Join(Report.Running cluster) -> {
-                return join(cluster);
+            case StartRules.Join(Report.Running memberReport) -> {
+                return join(memberReport);
             }
             case StartRules.ChooseAnotherId() ->
                     report = new Report.Waiting(newId(random), report.hasFiles());
-            case StartRules.Wait(String reason) -> waiting.because(reason);
+            case StartRules.Wait(String reason) -> waiting.setReason(reason);
         }
         return null;
     }
 
     @Override
     public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
-        return round != null ? round.reports() : timer.apply(askAtNanos - clock.monotonicNanos());
+        return round != null
+                ? round.reports()
+                : timer.apply(nextRoundNanos - clock.monotonicNanos());
     }
 
     /**
      * Records a new cluster in the ConfigMap, and returns the plan for founding it; null if the
-     * ConfigMap could not be changed. The cluster's token is random, so that no member of an
-     * earlier cluster fits into this one.
+     * ConfigMap could not be changed. The cluster's token is random, so that its ID differs from
+     * that of any earlier cluster, whose members must not get in.
      */
-    private @Nullable StartPlan foundCluster(ClusterRecord record, String earlierToken)
+    private @Nullable StartPlan bootstrapCluster(ClusterRecord record, String earlierToken)
             throws IOException, StartException {
         String token = earlierToken.isEmpty() ? MemberIds.text(newId(random)) : earlierToken;
         volume.beginFounding(token);
         ClusterPlan plan = planOfNewCluster(token);
-        if (!pod.kubernetes.replace(
+        if (!pod.kubernetes.replaceRecord(
                 record, new ClusterRecord(clusterId(plan), /* recoverFrom= */ ""))) {
             return null;
         }
         pod.log.info("founding the cluster of the StatefulSet", "cluster-id", clusterId(plan));
-        return new StartPlan(plan, /* isAlone= */ false);
+        return new StartPlan(plan, /* forcesNewCluster= */ false);
     }
 
     /**
@@ -136,24 +138,24 @@ public final class PodJoiner implements Joiner {
         // The inner instance only serves to format the URLs as the text of --initial-cluster.
         InitialCluster alone =
                 new InitialCluster(urls, new InitialCluster(urls, "").canonicalText());
-        return new NewCluster(pod.config.withInitial(alone, token)).founded();
+        return new NewCluster(pod.config.withInitialCluster(alone, token)).planFromFlags();
     }
 
     private static String clusterId(ClusterPlan plan) {
         return MemberIds.text(plan.identity().clusterId());
     }
 
-    private StartPlan join(Report.Running cluster) throws IOException, StartException {
+    private StartPlan join(Report.Running memberReport) throws IOException, StartException {
         volume.putFilesAside();
         pod.log.info(
                 "joining the cluster of the StatefulSet as a learner",
                 "local-member-id",
                 MemberIds.text(report.wantedId()),
                 "cluster-id",
-                MemberIds.text(cluster.clusterId()));
-        WalMetadata identity = new WalMetadata(report.wantedId(), cluster.clusterId());
+                MemberIds.text(memberReport.clusterId()));
+        WalMetadata identity = new WalMetadata(report.wantedId(), memberReport.clusterId());
         return new StartPlan(
-                new ClusterPlan(identity, /* firstMembers= */ List.of(), cluster.members()),
-                /* isAlone= */ false);
+                new ClusterPlan(identity, /* initialMembers= */ List.of(), memberReport.members()),
+                /* forcesNewCluster= */ false);
     }
 }

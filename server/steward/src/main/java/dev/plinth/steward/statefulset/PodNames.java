@@ -10,19 +10,20 @@ import java.util.regex.Pattern;
 /**
  * The names and peer URLs of the pods of a StatefulSet. They differ only in the pod's ordinal.
  *
- * <p>One number identifies a pod. For a voter's pod, that is its ordinal. The pods of the second
- * StatefulSet, which run the cluster's replicas, have the numbers -2, -3 and so on.
+ * <p>A cluster has a StatefulSet for its voters, and may have a second one for its read replicas. A
+ * pod's <em>number</em> identifies it across both. A voter's number is its ordinal. The replicas
+ * have the numbers -2, -3 and so on, because -1 is {@link #NO_POD}.
  *
  * @param set the name of the voters' StatefulSet
- * @param own the number of this pod
+ * @param ownNumber the number of this pod
  * @param scheme what precedes the pod's name in its URL, such as {@code https://}
  * @param domain what follows the name, such as {@code .db-headless.shop.svc:2380}
  */
-record PodNames(String set, int own, String scheme, String domain) {
+record PodNames(String set, int ownNumber, String scheme, String domain) {
     /** Stands for a member that is not a pod of the set. */
     static final int NO_POD = -1;
 
-    private static final String REPLICAS = "-replica";
+    private static final String REPLICA_SUFFIX = "-replica";
 
     private static final Pattern NAME = Pattern.compile("([a-z0-9][-a-z0-9]*)-(0|[1-9][0-9]{0,3})");
 
@@ -51,37 +52,45 @@ record PodNames(String set, int own, String scheme, String domain) {
      * Converts an ordinal in the replicas' StatefulSet to a pod's number, or the other way round: 0
      * becomes -2, and -2 becomes 0.
      */
-    static int replica(int ordinal) {
-        return NO_POD - 1 - ordinal;
+    static int convertReplicaNumber(int ordinalOrNumber) {
+        return NO_POD - 1 - ordinalOrNumber;
     }
 
     /**
      * Converts the names that {@link #of} has derived for a replica's pod: {@code set} becomes the
-     * voters' StatefulSet, and {@code own} the pod's negative number.
+     * voters' StatefulSet, and {@code ownNumber} the pod's negative number.
      */
     PodNames asReplica() throws ConfigException {
-        if (!set.endsWith(REPLICAS)) {
+        if (!set.endsWith(REPLICA_SUFFIX)) {
             throw new ConfigException(
                     "--stateful-set with --replica needs a --name such as db-replica-0, where db is the voters' StatefulSet, but it is \"%s\""
-                            .formatted(name(own)));
+                            .formatted(name(ownNumber)));
         }
         return new PodNames(
-                set.substring(0, set.length() - REPLICAS.length()), replica(own), scheme, domain);
+                set.substring(0, set.length() - REPLICA_SUFFIX.length()),
+                convertReplicaNumber(ownNumber),
+                scheme,
+                domain);
     }
 
-    String replicaSet() {
-        return set + REPLICAS;
+    String replicasSetName() {
+        return set + REPLICA_SUFFIX;
     }
 
-    /** The number of the replicas' pod that a member belongs to, or {@link #NO_POD}. */
-    int replicaOf(ClusterMember member) {
-        int ordinal = new PodNames(replicaSet(), own, scheme, domain).ordinalOf(member);
-        return ordinal == NO_POD ? NO_POD : replica(ordinal);
+    /**
+     * The number of a member's pod if that is in the replicas' StatefulSet; otherwise {@link
+     * #NO_POD}.
+     */
+    int replicaNumberOf(ClusterMember member) {
+        int ordinal = new PodNames(replicasSetName(), ownNumber, scheme, domain).ordinalOf(member);
+        return ordinal == NO_POD ? NO_POD : convertReplicaNumber(ordinal);
     }
 
     /** The name of the pod with this number, in either StatefulSet. */
     String name(int number) {
-        return number < NO_POD ? replicaSet() + "-" + replica(number) : set + "-" + number;
+        return number < NO_POD
+                ? replicasSetName() + "-" + convertReplicaNumber(number)
+                : set + "-" + number;
     }
 
     /** The name of the pod with this URL. A URL that is no pod's is returned as it is. */
@@ -104,7 +113,7 @@ record PodNames(String set, int own, String scheme, String domain) {
     }
 
     /** The name of the ConfigMap with the {@link ClusterRecord}. */
-    String recordName() {
+    String configMapName() {
         return set + "-cluster";
     }
 

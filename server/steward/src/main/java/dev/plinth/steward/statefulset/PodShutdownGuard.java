@@ -26,8 +26,8 @@ public final class PodShutdownGuard implements Reconciler {
     /** How long a pod waits for its removal from the cluster after a scale-down. */
     private static final long REMOVAL_NANOS_MAX = TimeUnit.SECONDS.toNanos(45);
 
-    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long SURVEY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long REMOVAL_SURVEY_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long NEVER = Long.MAX_VALUE;
 
     /**
@@ -37,23 +37,24 @@ public final class PodShutdownGuard implements Reconciler {
     private static final long LEADERLESS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
 
     /**
-     * The most that one turn adds to the time without a leader. A process that was frozen could
-     * take no part in an election, so that time must not count.
+     * The most that one call of {@link #isDue} adds to {@link #leaderlessNanos}. A longer gap means
+     * that the process was frozen. It could take no part in an election then, so that time must not
+     * count.
      */
     private static final long TURN_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * How often to ask the API server for the size. A pod that misses a scale-down stops while it
-     * is still a voter, so one failed request must not decide.
+     * How many times to try to get the StatefulSet's size from the API server. Without the size, a
+     * pod may miss a scale-down and stop while it is still a voter.
      */
     private static final int SIZE_ATTEMPTS = 3;
 
     private final Pod pod;
     private final LoggedCondition neededForQuorum;
     private final CompletableFuture<Void> mayStop = new CompletableFuture<>();
-    private volatile boolean isBegun;
-    private volatile @Nullable SetSize size;
-    private long surveyAt;
+    private volatile boolean isShutdownRequested;
+    private volatile @Nullable StatefulSetSize statefulSetSize;
+    private long nextSurveyAt;
     private long lastTurnAt;
     private long leaderlessNanos;
     private long removalDeadline = NEVER;
@@ -66,14 +67,14 @@ public final class PodShutdownGuard implements Reconciler {
     }
 
     /** Call this after a signal. Completes when the member may stop. Any thread. */
-    public CompletableFuture<Void> begin() {
-        isBegun = true;
+    public CompletableFuture<Void> requestShutdown() {
+        isShutdownRequested = true;
         return mayStop;
     }
 
     @Override
     public boolean isDue(LocalState here, long now) {
-        if (!isBegun || here.hasLeader()) {
+        if (!isShutdownRequested || here.hasLeader()) {
             leaderlessNanos = 0;
         } else {
             leaderlessNanos += Math.min(now - lastTurnAt, TURN_NANOS_MAX);
@@ -84,7 +85,7 @@ public final class PodShutdownGuard implements Reconciler {
         } else if (now >= removalDeadline && mayStop.complete(null)) {
             pod.log.warn("stopping although the cluster has not removed this member");
         }
-        return isBegun && !mayStop.isDone() && now >= surveyAt;
+        return isShutdownRequested && !mayStop.isDone() && now >= nextSurveyAt;
     }
 
     @Override
@@ -95,9 +96,9 @@ public final class PodShutdownGuard implements Reconciler {
     @Override
     public CompletionStage<List<String>> prepare(LocalState here, long now) {
         return pod.inBackground(() -> {
-            size = null;
-            for (int i = 0; i < SIZE_ATTEMPTS && size == null; i++) {
-                size = pod.kubernetes.size();
+            statefulSetSize = null;
+            for (int i = 0; i < SIZE_ATTEMPTS && statefulSetSize == null; i++) {
+                statefulSetSize = pod.kubernetes.voterSetSize();
             }
             return List.of();
         });
@@ -105,8 +106,8 @@ public final class PodShutdownGuard implements Reconciler {
 
     @Override
     public Step decide(Survey survey, long now) {
-        SetSize knownSize = size;
-        if (knownSize != null && !knownSize.excludes(pod.names.own())) {
+        StatefulSetSize knownSize = statefulSetSize;
+        if (knownSize != null && !knownSize.excludes(pod.names.ownNumber())) {
             // If the set has grown again, nobody will remove this member.
             removalDeadline = NEVER;
         } else if (knownSize != null && removalDeadline == NEVER) {
@@ -125,11 +126,11 @@ public final class PodShutdownGuard implements Reconciler {
         if (knownSize == null
                 || knownSize.wanted() == 0
                 || leaderlessNanos > LEADERLESS_NANOS_MAX
-                || !new Safety(survey).isWorthStaying()) {
+                || !new Safety(survey).isWorthDelayingStop()) {
             mayStop.complete(null);
             return new Step.Wait("");
         }
-        // The steward takes this step once the others keep a quorum, and then calls ended().
+        // The steward takes this step once the others keep a quorum, and then calls onStepEnded().
         return new Step.Stop();
     }
 
@@ -139,14 +140,18 @@ public final class PodShutdownGuard implements Reconciler {
     }
 
     @Override
-    public void waits(String reason, long now) {
-        surveyAt = now + (removalDeadline == NEVER ? PAUSE_NANOS : REMOVAL_PAUSE_NANOS);
-        neededForQuorum.because(
+    public void onWait(String reason, long now) {
+        nextSurveyAt =
+                now
+                        + (removalDeadline == NEVER
+                                ? SURVEY_INTERVAL_NANOS
+                                : REMOVAL_SURVEY_INTERVAL_NANOS);
+        neededForQuorum.setReason(
                 reason.isEmpty() ? "" : reason + "; see \"Upgrades\" in docs/operate/helm.md");
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, LocalState here, long now) {
+    public void onStepEnded(Step step, Outcome outcome, LocalState here, long now) {
         mayStop.complete(null);
     }
 }

@@ -8,17 +8,20 @@ import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** The data directory of a pod that has no member yet. One thread at a time. */
+/**
+ * Prepares the data directory of a pod that has no member yet. It moves a former member's files
+ * aside, and stores the token of a cluster that the pod is founding. One thread at a time.
+ */
 final class PodVolume {
     private final Disk disk;
     private final DataDir dir;
-    private final MarkFile founding;
+    private final MarkFile foundingMark;
     private final Log log;
 
     PodVolume(Disk disk, DataDir dir, Log log) {
         this.disk = disk;
         this.dir = dir;
-        this.founding = MarkFile.ofFounding(disk, dir);
+        this.foundingMark = MarkFile.ofFounding(disk, dir);
         this.log = log;
     }
 
@@ -26,27 +29,27 @@ final class PodVolume {
         return dir.hasWal() || dir.hasDatabase();
     }
 
-    /** The token of the cluster that this pod has begun to found; empty if there is none. */
+    /** The token of the new cluster that this pod has begun to create; empty if there is none. */
     String foundingToken() throws IOException {
-        return founding.isSet() ? founding.text() : "";
+        return foundingMark.isSet() ? foundingMark.text() : "";
     }
 
     /**
-     * Stores the token of the cluster that this pod founds. Call this before the ConfigMap names
-     * the new cluster. If the pod stops before it has a log, it can then tell that cluster from one
-     * whose data is lost.
+     * Stores the token of the new cluster that this pod is creating. Call this before the ConfigMap
+     * names that cluster. If the pod restarts before it has a log, the token shows that the cluster
+     * is still being created, and has not lost its data.
      */
     void beginFounding(String token) throws IOException, StartException {
         dir.prepare();
-        founding.set(token);
+        foundingMark.set(token);
     }
 
     /**
-     * Deletes the founding token. Call this when the log exists, and before anything is
-     * acknowledged.
+     * Deletes the founding token. Call this once the write-ahead log exists, and before the member
+     * acknowledges any write.
      */
     void endFounding() throws IOException {
-        founding.clear();
+        foundingMark.clear();
     }
 
     /**
@@ -59,20 +62,20 @@ final class PodVolume {
         }
         Path aside = dir.formerMember();
         if (disk.exists(aside)) {
-            delete(aside);
+            deleteRecursively(aside);
         }
         disk.rename(dir.member(), aside);
         disk.syncDirectory(dir.root());
         log.warn("moved the files of the former member aside", "path", aside.toString());
     }
 
-    private void delete(Path path) throws IOException {
+    private void deleteRecursively(Path path) throws IOException {
         if (!disk.status(path).isDirectory()) {
             disk.unlink(path);
             return;
         }
         for (String name : disk.list(path)) {
-            delete(path.resolve(name));
+            deleteRecursively(path.resolve(name));
         }
         disk.removeDirectory(path);
     }

@@ -9,20 +9,21 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides on the leader's next change, so that each pod of the second StatefulSet runs a replica,
- * which is a learner that serves clients. The rules recognize a replica by its URL, so they never
- * mistake it for a pod that should vote, even if it has never responded. They leave a replica alone
- * once an operator has promoted it.
+ * Decides on the leader's next membership change, so that each pod of the replicas' StatefulSet
+ * runs a replica, which is a learner that serves clients. The voters have a StatefulSet of their
+ * own. The rules recognize a replica by its URL, so they never mistake it for a pod that should
+ * vote, even if it has never responded. They leave a replica alone once an operator has promoted
+ * it.
  */
-record ReplicaRules(SetState set, Survey survey) {
-    static final String NO_ROOM = "--max-learners must leave room for a new voter";
+record ReplicaRules(StatefulSetState statefulSets, Survey survey) {
+    static final String TOO_MANY_LEARNERS = "--max-learners must leave room for a new voter";
 
     Step decide() {
-        PodNames names = set.names();
+        PodNames names = statefulSets.names();
         List<ClusterMember> members = survey.here().members();
-        List<Integer> pods = set.replicaPods().boxed().toList();
+        List<Integer> pods = statefulSets.replicaPods().boxed().toList();
         for (ClusterMember member : members) {
-            int pod = names.replicaOf(member);
+            int pod = names.replicaNumberOf(member);
             if (pod == PodNames.NO_POD || !member.isLearner()) {
                 continue;
             }
@@ -33,11 +34,12 @@ record ReplicaRules(SetState set, Survey survey) {
                 return new Step.Remove(member, "its pod has lost its data");
             }
         }
-        List<Integer> taken = members.stream().map(names::replicaOf).toList();
-        List<Integer> vacant = pods.stream().filter(pod -> !taken.contains(pod)).toList();
-        Step.AddLearner add = set.stepToAdd(vacant, survey);
+        List<Integer> podsWithMember = members.stream().map(names::replicaNumberOf).toList();
+        List<Integer> podsWithoutMember =
+                pods.stream().filter(pod -> !podsWithMember.contains(pod)).toList();
+        Step.AddLearner add = statefulSets.stepToAdd(podsWithoutMember, survey);
         if (add == null) {
-            return set.stepToWaitFor(vacant);
+            return statefulSets.stepToWaitFor(podsWithoutMember);
         }
         String obstacle = obstacleToAdding();
         return obstacle == null
@@ -51,21 +53,22 @@ record ReplicaRules(SetState set, Survey survey) {
      * a change. During an update, members with different limits would disagree about who was added.
      */
     private @Nullable String obstacleToAdding() {
-        long learnersMax = survey.here().own().learnersMax();
+        long learnersMax = survey.here().ownReport().learnersMax();
         for (ClusterMember member : survey.here().others()) {
-            if (set.names().ordinalOf(member) == PodNames.NO_POD) {
+            if (statefulSets.names().ordinalOf(member) == PodNames.NO_POD) {
                 continue;
             }
             Report.Running report = survey.reports().of(member);
             if (report == null) {
-                return "no response from " + set.names().name(member);
+                return "no response from " + statefulSets.names().name(member);
             }
             if (report.learnersMax() != learnersMax) {
-                return set.names().name(member) + " has another --max-learners or an older release";
+                return statefulSets.names().name(member)
+                        + " has another --max-learners or an older release";
             }
         }
         long learners = survey.here().members().stream().filter(ClusterMember::isLearner).count();
         // After the new replica, one place must stay free, because a new voter begins as a learner.
-        return learners + 1 < learnersMax ? null : NO_ROOM;
+        return learners + 1 < learnersMax ? null : TOO_MANY_LEARNERS;
     }
 }

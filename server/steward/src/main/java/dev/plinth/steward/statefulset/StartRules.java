@@ -5,7 +5,8 @@ import dev.plinth.steward.survey.Reports;
 import java.util.List;
 
 /**
- * Decides what a pod without a member does. It joins once the cluster lists the id that it wants.
+ * Decides what a pod of the StatefulSet does while it has no member. The pod chooses a member ID,
+ * and joins once the cluster lists that ID.
  *
  * <p>A pod that does not respond may have data, so no timeout ever leads to a new cluster. Pod 0
  * founds one only if the set has never had one, and all other pods have reported that their volumes
@@ -15,13 +16,18 @@ import java.util.List;
  * @param foundingClusterId the id of the cluster that this pod was founding when it last stopped,
  *     or empty
  */
-record StartRules(Report.Waiting own, String foundingClusterId, SetState set, Reports reports) {
+record StartRules(
+        Report.Waiting own,
+        String foundingClusterId,
+        StatefulSetState statefulSet,
+        Reports reports) {
     sealed interface Verdict {}
 
     /**
-     * The pod should found a cluster: write its ID into this record, and become its only member.
+     * The pod should found a cluster: write the cluster's ID into {@code record}, which a ConfigMap
+     * stores, and become the only member.
      */
-    record Found(ClusterRecord record) implements Verdict {}
+    record Bootstrap(ClusterRecord record) implements Verdict {}
 
     /** The pod should start as a member of the cluster that another pod's report describes. */
     record Join(Report.Running cluster) implements Verdict {}
@@ -36,7 +42,7 @@ record StartRules(Report.Waiting own, String foundingClusterId, SetState set, Re
 
     Verdict decide() {
         List<Report.Running> running = reports.running();
-        if (running.stream().anyMatch(pod -> pod.removed().contains(own.wantedId()))) {
+        if (running.stream().anyMatch(pod -> pod.removedIds().contains(own.wantedId()))) {
             return new ChooseAnotherId();
         }
         for (Report.Running pod : running) {
@@ -44,16 +50,16 @@ record StartRules(Report.Waiting own, String foundingClusterId, SetState set, Re
                 return new Join(pod);
             }
         }
-        SetSize size = set.size();
-        ClusterRecord record = set.record();
+        StatefulSetSize size = statefulSet.size();
+        ClusterRecord record = statefulSet.record();
         if (size == null || record == null) {
             return new Wait("the API server does not respond");
         }
-        if (set.names().own() >= size.wanted()) {
+        if (statefulSet.names().ownNumber() >= size.wanted()) {
             return new Wait("the StatefulSet no longer includes this pod");
         }
         if (running.isEmpty()) {
-            return withoutCluster(size, record);
+            return decideWithoutCluster(size, record);
         }
         return new Wait(
                 running.stream().anyMatch(Report.Running::isLeader)
@@ -62,28 +68,28 @@ record StartRules(Report.Waiting own, String foundingClusterId, SetState set, Re
     }
 
     /** Decides for the case that no pod has reported a running member. */
-    private Verdict withoutCluster(SetSize size, ClusterRecord record) {
-        PodNames names = set.names();
-        String silence = set.describeSilentPods(size.span(), reports);
-        if (silence != null) {
-            return new Wait(silence);
+    private Verdict decideWithoutCluster(StatefulSetSize size, ClusterRecord record) {
+        PodNames names = statefulSet.names();
+        String silentPods = statefulSet.describeSilentPods(size.podCountMax(), reports);
+        if (silentPods != null) {
+            return new Wait(silentPods);
         }
-        if (record.excludes(foundingClusterId)) {
+        if (record.namesOtherClusterThan(foundingClusterId)) {
             return new Wait(
                     ("no pod has a member of cluster %s, which ConfigMap %s names; see \"Lost"
                                     + " volumes\" in docs/operate/helm.md")
-                            .formatted(record.clusterId(), names.recordName()));
+                            .formatted(record.clusterId(), names.configMapName()));
         }
         if (own.hasFiles() && foundingClusterId.isEmpty()) {
-            return waitBecauseOfOldFiles(names.name(names.own()));
+            return waitBecauseOfOldFiles(names.name(names.ownNumber()));
         }
         for (var pod : reports.byUrl().entrySet()) {
             if (pod.getValue() instanceof Report.Waiting other && other.hasFiles()) {
                 return waitBecauseOfOldFiles(names.name(pod.getKey()));
             }
         }
-        return names.own() == 0
-                ? new Found(record)
+        return names.ownNumber() == 0
+                ? new Bootstrap(record)
                 : new Wait(names.name(0) + " has not founded the cluster yet");
     }
 

@@ -18,129 +18,139 @@ import java.util.stream.Stream;
  * Keeps the cluster's members in line with the pods of the StatefulSets. It collects the facts, and
  * passes them to {@link LeaderRules} on the leader, or to {@link LeaderlessRules} on a member
  * without a leader. A follower does nothing. While nothing changes, the leader surveys the pods
- * every two seconds, and reads the ConfigMap every minute.
+ * every two seconds. Every minute, it reads the {@link ClusterRecord}, which a ConfigMap holds.
  */
 public final class StatefulSetReconciler implements Reconciler {
-    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
-    private static final long BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-    private static final long RECORD_NANOS = TimeUnit.MINUTES.toNanos(1);
+    private static final long IDLE_SURVEY_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long BUSY_SURVEY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long RECORD_CHECK_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private final Pod pod;
-    private final Pod.Ends ends;
+    private final Pod.MemberLifecycle lifecycle;
     private final LoggedCondition waiting;
     private final LoggedCondition blocked;
     private final LoggedCondition leaderless;
 
     // The background task of prepare() writes these two fields, while the steward waits for it.
-    private volatile SetState set;
-    private volatile long recordCheckAt;
+    private volatile StatefulSetState setState;
+    private volatile long nextRecordCheckNanos;
 
-    private long surveyAt = BUSY_NANOS;
+    private long nextSurveyNanos = BUSY_SURVEY_INTERVAL_NANOS;
 
-    public StatefulSetReconciler(Pod pod, Pod.Ends ends) {
+    public StatefulSetReconciler(Pod pod, Pod.MemberLifecycle lifecycle) {
         this.pod = pod;
-        this.ends = ends;
+        this.lifecycle = lifecycle;
         this.waiting =
                 new LoggedCondition("the members do not match the StatefulSet yet", pod.log::info);
         this.blocked =
                 LoggedCondition.forOperator(
                         "the members do not match the StatefulSet yet", pod.log::warn);
         this.leaderless = new LoggedCondition("the cluster has no leader", pod.log::warn);
-        this.set =
-                new SetState(pod.names, /* size= */ null, /* record= */ null, /* replicas= */ null);
+        this.setState =
+                new StatefulSetState(
+                        pod.names,
+                        /* size= */ null,
+                        /* record= */ null,
+                        /* replicaPodCount= */ null);
     }
 
     @Override
     public boolean isDue(LocalState here, long now) {
         if (here.hasLeader()) {
-            leaderless.because("");
+            leaderless.setReason("");
         }
-        if (!here.own().isLeader()) {
+        if (!here.ownReport().isLeader()) {
             // Check the ConfigMap as soon as this member leads, and clear the leader's reasons to
             // wait.
-            recordCheckAt = 0;
-            waits("", now);
+            nextRecordCheckNanos = 0;
+            onWait("", now);
         }
-        return now >= surveyAt && !pod.hasEnded() && (here.own().isLeader() || !here.hasLeader());
+        return now >= nextSurveyNanos
+                && !pod.hasEnded()
+                && (here.ownReport().isLeader() || !here.hasLeader());
     }
 
     @Override
     public boolean needsQuorum(LocalState here) {
-        return here.own().isLeader();
+        return here.ownReport().isLeader();
     }
 
     @Override
     public CompletionStage<List<String>> prepare(LocalState here, long now) {
         return pod.inBackground(() -> {
-            set =
-                    here.own().isLeader()
-                            ? readAsLeader(here.own().clusterId(), now)
-                            : pod.sizeAndRecord();
-            return set.otherUrls();
+            setState =
+                    here.ownReport().isLeader()
+                            ? readAsLeader(here.ownReport().clusterId(), now)
+                            : pod.fetchSizeAndRecord();
+            return setState.otherUrls();
         });
     }
 
     /**
-     * Reads the sizes of both StatefulSets, after it has updated the ConfigMap if that is due. The
-     * sizes stay unknown unless the ConfigMap is known to name this cluster.
+     * Updates the ConfigMap if that is due, and then reads the sizes of the voters' and the read
+     * replicas' StatefulSets. The sizes stay unknown unless the ConfigMap is known to name this
+     * cluster.
      */
-    private SetState readAsLeader(long clusterId, long now) {
-        SetSize size =
-                now < recordCheckAt || updateRecord(MemberIds.text(clusterId), now)
-                        ? pod.kubernetes.size()
+    private StatefulSetState readAsLeader(long clusterId, long now) {
+        StatefulSetSize size =
+                now < nextRecordCheckNanos || updateRecord(MemberIds.text(clusterId), now)
+                        ? pod.kubernetes.voterSetSize()
                         : null;
-        return new SetState(
+        return new StatefulSetState(
                 pod.names,
                 size,
                 /* record= */ null,
-                size == null ? null : pod.kubernetes.replicaCount());
+                size == null ? null : pod.kubernetes.readReplicaCount());
     }
 
     /**
      * Records the cluster if the ConfigMap is new, and clears any request for a recovery, which
-     * could otherwise take effect at a later loss of the quorum. Returns whether this is known to
-     * be the set's cluster.
+     * could otherwise take effect at a later loss of the quorum. Returns whether the ConfigMap is
+     * now known to name this cluster.
      */
     private boolean updateRecord(String id, long now) {
         ClusterRecord record = pod.kubernetes.record();
-        if (record != null && record.excludes(id)) {
-            pod.failBesideOtherCluster(id, record, ends);
+        if (record != null && record.namesOtherClusterThan(id)) {
+            pod.failForWrongCluster(id, record, lifecycle);
             return false;
         }
         if (record == null
-                || !pod.kubernetes.replace(record, new ClusterRecord(id, /* recoverFrom= */ ""))) {
+                || !pod.kubernetes.replaceRecord(
+                        record, new ClusterRecord(id, /* recoverFrom= */ ""))) {
             return false;
         }
         if (record.clusterId().isEmpty()) {
             pod.log.info("recorded the cluster in its ConfigMap", "cluster-id", id);
         }
-        recordCheckAt = now + RECORD_NANOS;
+        nextRecordCheckNanos = now + RECORD_CHECK_INTERVAL_NANOS;
         return true;
     }
 
     @Override
     public Step decide(Survey survey, long now) {
-        surveyAt = now + IDLE_NANOS;
+        nextSurveyNanos = now + IDLE_SURVEY_INTERVAL_NANOS;
         if (!survey.here().hasLeader()) {
             followLeaderlessRules(survey);
         }
-        SetSize size = set.size();
+        StatefulSetSize size = setState.size();
         // A StatefulSet that is scaled to 0 is only paused.
-        if (!survey.here().own().isLeader()
+        if (!survey.here().ownReport().isLeader()
                 || !survey.hasQuorum()
                 || size == null
                 || size.wanted() == 0) {
             return new Step.Wait("");
         }
-        Step step = new LeaderRules(set, size, survey).decide();
+        Step step = new LeaderRules(setState, size, survey).decide();
         if (!(step instanceof Step.Wait) || isChangeUnderWay(survey, size)) {
-            surveyAt = now + BUSY_NANOS;
+            nextSurveyNanos = now + BUSY_SURVEY_INTERVAL_NANOS;
         }
         return step;
     }
 
-    /** Whether a pod waits for a member, or a running pod has yet to be promoted or removed. */
-    private boolean isChangeUnderWay(Survey survey, SetSize size) {
+    /**
+     * Whether a pod waits to become a member, or a running pod has yet to be promoted or removed.
+     */
+    private boolean isChangeUnderWay(Survey survey, StatefulSetSize size) {
         return survey.reports().byUrl().values().stream().anyMatch(Report.Waiting.class::isInstance)
                 || survey.here().others().stream()
                         .filter(each -> survey.reports().of(each) != null)
@@ -152,27 +162,27 @@ public final class StatefulSetReconciler implements Reconciler {
     }
 
     private void followLeaderlessRules(Survey survey) {
-        switch (new LeaderlessRules(set, survey).decide()) {
+        switch (new LeaderlessRules(setState, survey).decide()) {
             case LeaderlessRules.Removed() -> {
-                pod.removed();
-                ends.startAgain(/* isRepair= */ false);
+                pod.onRemoved();
+                lifecycle.startAgain(/* isRepair= */ false);
             }
             case LeaderlessRules.Recover(ClusterRecord record) -> {
                 // The operator's request is cleared from the ConfigMap first, so that it takes
                 // effect at most once.
                 var _ =
                         pod.inBackground(() ->
-                                        pod.kubernetes.replace(
+                                        pod.kubernetes.replaceRecord(
                                                 record,
                                                 new ClusterRecord(
                                                         record.clusterId(), /* recoverFrom= */ "")))
-                                .thenAccept(isWithdrawn -> {
-                                    if (isWithdrawn) {
-                                        pod.recover(ends);
+                                .thenAccept(isCleared -> {
+                                    if (isCleared) {
+                                        pod.recover(lifecycle);
                                     }
                                 });
             }
-            case LeaderlessRules.Wait(String reason) -> leaderless.because(reason);
+            case LeaderlessRules.Wait(String reason) -> leaderless.setReason(reason);
         }
     }
 
@@ -182,16 +192,17 @@ public final class StatefulSetReconciler implements Reconciler {
     }
 
     @Override
-    public void waits(String reason, long now) {
-        boolean lacksRoom =
-                reason.endsWith(Safety.NO_ROOM) || reason.endsWith(ReplicaRules.NO_ROOM);
-        blocked.because(lacksRoom ? reason : "");
-        waiting.because(lacksRoom ? "" : reason);
+    public void onWait(String reason, long now) {
+        boolean isAtLearnerLimit =
+                reason.endsWith(Safety.TOO_MANY_LEARNERS)
+                        || reason.endsWith(ReplicaRules.TOO_MANY_LEARNERS);
+        blocked.setReason(isAtLearnerLimit ? reason : "");
+        waiting.setReason(isAtLearnerLimit ? "" : reason);
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, LocalState here, long now) {
-        surveyAt = now + (outcome.hasSucceeded() ? 0 : BUSY_NANOS);
+    public void onStepEnded(Step step, Outcome outcome, LocalState here, long now) {
+        nextSurveyNanos = now + (outcome.hasSucceeded() ? 0 : BUSY_SURVEY_INTERVAL_NANOS);
         switch (step) {
             case Step.AddLearner add ->
                     logOutcome(outcome, "add", "added a pod as a learner", pod.names.name(add));
@@ -221,7 +232,7 @@ public final class StatefulSetReconciler implements Reconciler {
             pod.log.info(
                     success, Stream.concat(Stream.of("pod", name), Stream.of(fields)).toArray());
         } else {
-            waiting.because("cannot " + verb + " " + name + " yet: " + outcome.text());
+            waiting.setReason("cannot " + verb + " " + name + " yet: " + outcome.text());
         }
     }
 }

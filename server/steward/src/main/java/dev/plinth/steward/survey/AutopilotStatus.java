@@ -4,7 +4,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a cluster's autopilots, as {@code plinth ctl autopilot status} gets it.
+ * The state of a cluster's autopilots, as {@code plinth ctl autopilot status} gets it. A member's
+ * autopilot does routine maintenance, such as defragmentation.
  *
  * @param pausedSince when the autopilots were paused, in RFC 3339; null unless the responding
  *     member has applied a pause

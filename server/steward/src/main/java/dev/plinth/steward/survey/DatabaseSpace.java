@@ -19,8 +19,8 @@ public record DatabaseSpace(long fileBytes, long usedBytes, long quotaBytes) {
     }
 
     /**
-     * Estimates by how much a defragmentation would shrink the file. A defragmentation leaves free
-     * pages of a tenth of the used size.
+     * Estimates by how much a defragmentation would shrink the file. A defragmented file still has
+     * free pages, about a tenth of its used size.
      */
     public long reclaimableBytes() {
         return Math.max(0, fileBytes - usedBytes - usedBytes / 10);

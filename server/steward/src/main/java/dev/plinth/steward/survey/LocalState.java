@@ -12,40 +12,40 @@ import org.jspecify.annotations.Nullable;
  * The state of a member and of its cluster at one moment, as far as the member knows it without
  * asking the others. The steward's rules call it {@code here}.
  *
- * @param own the member's own report, without the parts that its steward and autopilot add
+ * @param ownReport the member's own report, without the parts that its steward and autopilot add
  * @param connectedNanos by member ID, for how long each other member has been connected. A
  *     disconnected member has no entry
  * @param storedIndexes by member ID, how far each member has stored the log. A follower only knows
  *     its own index
  * @param compactedRevision the revision of the last compaction that has finished; at most 0 if
  *     there is none
- * @param isPaused whether this member has applied a pause of the autopilot
+ * @param isAutopilotPaused whether this member has applied a pause of the autopilot
  * @param syncs how often the log was synced since the start
  * @param syncsNanos how long all those syncs took
  */
 public record LocalState(
-        Report.Running own,
+        Report.Running ownReport,
         long appliedIndex,
         Map<Long, Long> connectedNanos,
         Map<Long, Long> storedIndexes,
         List<AlarmMember> alarms,
         DatabaseSpace space,
         long compactedRevision,
-        boolean isPaused,
+        boolean isAutopilotPaused,
         long syncs,
         long syncsNanos) {
 
     public long selfId() {
-        return own.memberId();
+        return ownReport.memberId();
     }
 
     /** Returns the leader's ID; 0 if this member knows no leader. */
     public long leaderId() {
-        return own.leaderId();
+        return ownReport.leaderId();
     }
 
     public List<ClusterMember> members() {
-        return own.members();
+        return ownReport.members();
     }
 
     /** Returns null if there is no such member. A new member does not even know itself at first. */
@@ -76,7 +76,7 @@ public record LocalState(
      * new member keeps the ID of a failed leader until it knows that it is a learner.
      */
     public boolean hasLeader() {
-        return own.isLeader() || isConnectedFor(leaderId(), /* nanos= */ 0);
+        return ownReport.isLeader() || isConnectedFor(leaderId(), /* nanos= */ 0);
     }
 
     /** Whether a member is connected now, and has been for at least {@code nanos}. */
@@ -84,8 +84,8 @@ public record LocalState(
         return connectedNanos.getOrDefault(id, -1L) >= nanos;
     }
 
-    /** Returns the IDs of the members that the active alarms of this type name. */
-    public List<Long> alarmed(AlarmType type) {
+    /** Returns the member IDs of the active alarms of this type. */
+    public List<Long> membersWithAlarm(AlarmType type) {
         return alarms.stream()
                 .filter(alarm -> alarm.getAlarm() == type)
                 .map(AlarmMember::getMemberID)
@@ -96,8 +96,9 @@ public record LocalState(
      * Whether a member may have wrong keys, because a CORRUPT alarm names it or member 0. An alarm
      * for member 0 means that it is unknown which member is wrong.
      */
-    public boolean suspects(long id) {
-        return alarmed(AlarmType.CORRUPT).stream().anyMatch(named -> named == id || named == 0);
+    public boolean mayBeCorrupt(long id) {
+        return membersWithAlarm(AlarmType.CORRUPT).stream()
+                .anyMatch(named -> named == id || named == 0);
     }
 
     /** The member's name, or its id if it has none. */

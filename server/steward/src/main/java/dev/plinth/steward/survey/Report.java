@@ -7,14 +7,18 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What the process at a peer URL says about itself. {@link ReportJson} is its form on the wire. */
+/**
+ * What the process at a peer URL says about itself to the <em>stewards</em>, the controllers that
+ * repair members and run their automatic maintenance (the <em>autopilot</em>). {@link ReportJson}
+ * is its form on the wire.
+ */
 public sealed interface Report {
     /**
      * A pod that has no member, and waits until the cluster adds one. Its former member, if any,
      * will never run again.
      *
-     * <p>The process chooses its future id at random, and does not store it. So it can never take
-     * over an id under which it has voted or acknowledged entries that it no longer has.
+     * <p>The process chooses its future id at random, and does not store it. So it never reuses an
+     * id whose votes and acknowledged entries it has lost.
      *
      * @param hasFiles whether its volume has the files of a former member
      */
@@ -24,7 +28,7 @@ public sealed interface Report {
      * A process that asks for a new id because its files are damaged. If the cluster refuses, its
      * member may run again.
      *
-     * @param wantedId the new id; 0 from release 0.3.0, which accepts any id
+     * @param wantedId the new id; 0 if the process runs release 0.3.0, which accepts any id
      */
     record Damaged(long wantedId) implements Report {}
 
@@ -40,65 +44,66 @@ public sealed interface Report {
      * A running member. Release 0.3.0 leaves out some of this, which is then 0 or empty.
      *
      * @param leaderId 0 if it knows none
-     * @param index the highest index that it knows to be committed
+     * @param commitIndex the highest index that it knows to be committed
      * @param members the members, as far as it has applied the log
-     * @param removed the ids whose removal is durable in its log
+     * @param removedIds the ids whose removal is durable in its log
      * @param learnersMax its {@code --max-learners}
-     * @param pilot the autopilot's part of the report; null without {@code --autopilot}
-     * @param stored by member, an index up to which it has stored the log. A leader lists all
-     *     members, and a follower only itself. Empty in a report of release 0.4.0 or older
-     * @param waits the repairs and changes that it holds back, and why, as text for the operator
+     * @param autopilot the autopilot's part of the report; null without {@code --autopilot}
+     * @param storedIndexes by member, an index up to which it has stored the log. A leader lists
+     *     all members, and a follower only itself. Empty in a report of release 0.4.0 or older
+     * @param waitReasons the repairs and changes that it holds back, and why, as text for the
+     *     operator
      */
     record Running(
             long clusterId,
             long memberId,
             long leaderId,
-            long index,
+            long commitIndex,
             List<ClusterMember> members,
-            Set<Long> removed,
+            Set<Long> removedIds,
             long learnersMax,
             Set<Flag> flags,
-            @Nullable Pilot pilot,
-            Map<Long, Long> stored,
-            List<String> waits)
+            @Nullable AutopilotInfo autopilot,
+            Map<Long, Long> storedIndexes,
+            List<String> waitReasons)
             implements Report {
-        /** Creates a report whose {@code stored} and {@code waits} are empty. */
+        /** Creates a report whose {@code storedIndexes} and {@code waitReasons} are empty. */
         public Running(
                 long clusterId,
                 long memberId,
                 long leaderId,
-                long index,
+                long commitIndex,
                 List<ClusterMember> members,
-                Set<Long> removed,
+                Set<Long> removedIds,
                 long learnersMax,
                 Set<Flag> flags,
-                @Nullable Pilot pilot) {
+                @Nullable AutopilotInfo autopilot) {
             this(
                     clusterId,
                     memberId,
                     leaderId,
-                    index,
+                    commitIndex,
                     members,
-                    removed,
+                    removedIds,
                     learnersMax,
                     flags,
-                    pilot,
+                    autopilot,
                     Map.of(),
                     List.of());
         }
 
-        /** Returns a copy of this report in which {@code stored} and {@code waits} are replaced. */
-        public Running withStoredAndWaits(Map<Long, Long> newStored, List<String> newWaits) {
+        public Running withStoredIndexesAndWaitReasons(
+                Map<Long, Long> newStored, List<String> newWaits) {
             return new Running(
                     clusterId,
                     memberId,
                     leaderId,
-                    index,
+                    commitIndex,
                     members,
-                    removed,
+                    removedIds,
                     learnersMax,
                     flags,
-                    pilot,
+                    autopilot,
                     newStored,
                     newWaits);
         }
@@ -107,7 +112,7 @@ public sealed interface Report {
             return leaderId == memberId;
         }
 
-        public boolean is(Flag flag) {
+        public boolean hasFlag(Flag flag) {
             return flags.contains(flag);
         }
 
@@ -116,7 +121,7 @@ public sealed interface Report {
         }
 
         /** Returns a copy of this report with further flags, and with the autopilot's part. */
-        public Running with(Set<Flag> more, @Nullable Pilot newPilot) {
+        public Running with(Set<Flag> more, @Nullable AutopilotInfo newAutopilot) {
             Set<Flag> all = EnumSet.noneOf(Flag.class);
             all.addAll(flags);
             all.addAll(more);
@@ -124,14 +129,14 @@ public sealed interface Report {
                     clusterId,
                     memberId,
                     leaderId,
-                    index,
+                    commitIndex,
                     members,
-                    removed,
+                    removedIds,
                     learnersMax,
                     all,
-                    newPilot,
-                    stored,
-                    waits);
+                    newAutopilot,
+                    storedIndexes,
+                    waitReasons);
         }
     }
 
@@ -165,7 +170,7 @@ public sealed interface Report {
      * @param syncNanos how long a sync of its log typically takes; 0 if unknown
      * @param notes what it does and holds back, as text for the operator
      */
-    record Pilot(
+    record AutopilotInfo(
             long memberId,
             long appliedIndex,
             boolean hasRoom,

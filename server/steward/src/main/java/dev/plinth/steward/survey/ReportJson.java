@@ -17,14 +17,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link Report} as JSON. It has the fields of both reports of release 0.3.0, the autopilot's and
- * the pod's, so each release reads the other's. Readers ignore unknown fields.
+ * A {@link Report} as JSON. Release 0.3.0 had two reports, one of the autopilot and one of the pod.
+ * This format has the fields of both, so that old and new members can read each other's reports.
+ * Readers ignore unknown fields.
  */
 public final class ReportJson {
     /**
-     * The field for what a process asks of the cluster: {@link #REJOIN}, or {@code vote} from a
-     * repaired learner of release 0.3.0. That release sends the word as plain text at {@link
-     * PeerRoute#REPAIR}.
+     * The field for what a process asks of the cluster. Its value is {@link #REJOIN} or {@code
+     * vote}. With {@code vote}, a repaired learner of release 0.3.0 asks for its promotion. That
+     * release sends the value as plain text at {@link PeerRoute#REPAIR}.
      */
     static final String WISH = "wish";
 
@@ -66,26 +67,26 @@ public final class ReportJson {
         json.addProperty("member", MemberIds.text(report.memberId()));
         json.addProperty("leader", MemberIds.text(report.leaderId()));
         json.addProperty("isLeader", report.isLeader());
-        json.addProperty("index", report.index());
+        json.addProperty("index", report.commitIndex());
         json.add("members", JsonParser.parseString(MemberJson.writeList(report.members())));
-        json.add("removed", array(report.removed().stream().sorted().map(MemberIds::text)));
+        json.add("removed", array(report.removedIds().stream().sorted().map(MemberIds::text)));
         json.addProperty("learnersMax", report.learnersMax());
         for (Report.Flag flag : Report.Flag.values()) {
-            json.addProperty(name(flag), report.is(flag));
+            json.addProperty(name(flag), report.hasFlag(flag));
         }
         JsonObject stored = new JsonObject();
-        new TreeMap<>(report.stored())
+        new TreeMap<>(report.storedIndexes())
                 .forEach((id, index) -> stored.addProperty(MemberIds.text(id), index));
         json.add("stored", stored);
-        json.add("waits", array(report.waits().stream()));
-        Report.Pilot pilot = report.pilot();
-        if (pilot != null) {
-            json.addProperty("appliedIndex", pilot.appliedIndex());
-            json.addProperty("room", pilot.hasRoom());
-            json.addProperty("priority", pilot.priority());
-            json.addProperty("syncNanos", pilot.syncNanos());
-            json.addProperty("paused", pilot.state() == AutopilotStatus.State.PAUSED);
-            json.add("notes", array(pilot.notes().stream()));
+        json.add("waits", array(report.waitReasons().stream()));
+        Report.AutopilotInfo autopilot = report.autopilot();
+        if (autopilot != null) {
+            json.addProperty("appliedIndex", autopilot.appliedIndex());
+            json.addProperty("room", autopilot.hasRoom());
+            json.addProperty("priority", autopilot.priority());
+            json.addProperty("syncNanos", autopilot.syncNanos());
+            json.addProperty("paused", autopilot.state() == AutopilotStatus.State.PAUSED);
+            json.add("notes", array(autopilot.notes().stream()));
         }
     }
 
@@ -150,12 +151,12 @@ public final class ReportJson {
                 texts(json, "removed").map(MemberIds::parse).collect(Collectors.toSet()),
                 number(json, "learnersMax"),
                 flags,
-                json.has("room") ? pilot(json, memberId) : null,
-                stored(json),
+                json.has("room") ? readAutopilotInfo(json, memberId) : null,
+                readStoredIndexes(json),
                 texts(json, "waits").toList());
     }
 
-    private static Map<Long, Long> stored(JsonObject json) {
+    private static Map<Long, Long> readStoredIndexes(JsonObject json) {
         Map<Long, Long> stored = new HashMap<>();
         if (json.has("stored")) {
             json.getAsJsonObject("stored")
@@ -165,12 +166,12 @@ public final class ReportJson {
         return stored;
     }
 
-    private static Report.Pilot pilot(JsonObject json, long memberId) {
+    private static Report.AutopilotInfo readAutopilotInfo(JsonObject json, long memberId) {
         AutopilotStatus.State state =
                 isTrue(json, "paused")
                         ? AutopilotStatus.State.PAUSED
                         : AutopilotStatus.State.ACTIVE;
-        return new Report.Pilot(
+        return new Report.AutopilotInfo(
                 memberId,
                 number(json, "appliedIndex"),
                 isTrue(json, "room"),

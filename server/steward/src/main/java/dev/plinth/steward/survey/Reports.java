@@ -25,8 +25,8 @@ public record Reports(Map<String, Report> byUrl) {
     public static final long TIMEOUT_NANOS = 2_000_000_000L;
 
     /**
-     * The routes of release 0.3.0. It has one for each feature, and each gives a part of the
-     * report.
+     * Release 0.3.0 has no route for the whole report. It has one route for each feature, and each
+     * gives a part of the report.
      */
     private static final List<PeerRoute> EARLIER_ROUTES =
             List.of(PeerRoute.POD, PeerRoute.AUTOPILOT, PeerRoute.REPAIR);
@@ -49,20 +49,20 @@ public record Reports(Map<String, Report> byUrl) {
      * entries. Such a member does not know the members that were added since, so this also asks
      * those that the others list.
      */
-    public static CompletableFuture<Reports> askWithLaterMembers(
+    public static CompletableFuture<Reports> askIncludingNewMembers(
             Peers peers, Collection<String> urls, Report.Running own) {
         return ask(peers, urls)
                 .thenCompose(first -> {
-                    List<String> laterUrls =
+                    List<String> newUrls =
                             first.running().stream()
                                     .filter(other -> other.clusterId() == own.clusterId())
                                     .flatMap(other -> other.members().stream())
                                     .filter(member -> member.id() != own.memberId())
-                                    .filter(member -> !own.removed().contains(member.id()))
+                                    .filter(member -> !own.removedIds().contains(member.id()))
                                     .flatMap(member -> member.peerUrls().stream())
                                     .filter(url -> !urls.contains(url))
                                     .toList();
-                    return ask(peers, laterUrls).thenApply(first::mergedWith);
+                    return ask(peers, newUrls).thenApply(first::mergedWith);
                 });
     }
 
@@ -76,7 +76,7 @@ public record Reports(Map<String, Report> byUrl) {
         return peers.send(url, PeerRoute.STATE, /* body= */ null, TIMEOUT_NANOS)
                 .thenCompose(response ->
                         response.status() == 200
-                                ? CompletableFuture.completedFuture(object(response.text()))
+                                ? CompletableFuture.completedFuture(parseObject(response.text()))
                                 : askEarlierRelease(peers, url, response.status() == 404))
                 .thenApply(json -> ReportJson.read(json, url));
     }
@@ -86,8 +86,8 @@ public record Reports(Map<String, Report> byUrl) {
      * empty.
      *
      * @param isServing whether the process is known to run a member, because it has responded with
-     *     404 at the current route. If not, the result fails unless one of the old routes gives a
-     *     report
+     *     404 at {@link PeerRoute#STATE}. If false, the result fails unless one of the old routes
+     *     gives a report
      */
     private static CompletableFuture<JsonObject> askEarlierRelease(
             Peers peers, String url, boolean isServing) {
@@ -101,7 +101,7 @@ public record Reports(Map<String, Report> byUrl) {
                                     // This route responds with one word instead of JSON.
                                     json.addProperty(ReportJson.WISH, part.text());
                                 } else if (part.status() == 200) {
-                                    json.asMap().putAll(object(part.text()).asMap());
+                                    json.asMap().putAll(parseObject(part.text()).asMap());
                                 }
                                 return json;
                             });
@@ -114,7 +114,7 @@ public record Reports(Map<String, Report> byUrl) {
         });
     }
 
-    private static JsonObject object(String text) {
+    private static JsonObject parseObject(String text) {
         return JsonParser.parseString(text).getAsJsonObject();
     }
 

@@ -13,30 +13,31 @@ import java.util.stream.Stream;
  *     was added before that member's report was made
  * @param hasQuorum whether a linearizable read passed first. This member has then applied all that
  *     was committed when the survey began
- * @param recentIndex the log index that a member must have stored to count as working. A step needs
- *     two surveys, and in the second one this is an index that did not exist in the first.
- *     Otherwise it is the index that was committed between half an election timeout and a whole one
- *     ago
+ * @param recentIndex the log index that a member must have stored to count as working. The steward
+ *     makes two surveys before it takes a step. In the first, this is an earlier commit index,
+ *     whose age is between half an election timeout and a whole one. In the second, it is an index
+ *     that did not exist during the first
  */
 public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Reports reports) {
 
     /**
      * Returns the report with the newest list of members: the leader's if that is complete, and
-     * otherwise this member's own. A member that damage has stalled applies no entries, and so
-     * misses later changes of the membership.
+     * otherwise this member's own. The leader's is preferred because a damaged member may have
+     * stopped applying entries, and then misses later changes of the membership.
      */
     public Report.Running newestView() {
         return reports.running().stream()
                 // Only an incomplete report, of release 0.3.0, has 0 as learnersMax.
                 .filter(other -> other.isLeader() && other.learnersMax() > 0)
-                .filter(other -> other.clusterId() == here.own().clusterId())
+                .filter(other -> other.clusterId() == here.ownReport().clusterId())
                 .findFirst()
-                .orElse(here.own());
+                .orElse(here.ownReport());
     }
 
     /** The members that this one knows and, if it may have stalled, those that were added since. */
     private Stream<ClusterMember> members() {
-        Report.Running view = here.own().is(Report.Flag.DAMAGED) ? newestView() : here.own();
+        Report.Running view =
+                here.ownReport().hasFlag(Report.Flag.DAMAGED) ? newestView() : here.ownReport();
         return Stream.concat(
                 here.members().stream(),
                 view.members().stream().filter(each -> here.member(each.id()) == null));
@@ -55,16 +56,18 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
 
     /** Whether another member says that it is still warming up. */
     public boolean isCold(long id) {
-        return others().anyMatch(other -> other.memberId() == id && other.is(Report.Flag.COLD));
+        return others().anyMatch(
+                        other -> other.memberId() == id && other.hasFlag(Report.Flag.COLD));
     }
 
     /** The highest index that any member knows to be committed. */
     public long committedIndex() {
-        return others().mapToLong(Report.Running::index).reduce(here.own().index(), Math::max);
+        return others().mapToLong(Report.Running::commitIndex)
+                .reduce(here.ownReport().commitIndex(), Math::max);
     }
 
     /** An index that no member has stored or committed yet, as far as this survey knows. */
-    public long nextIndex() {
+    public long firstUnusedIndex() {
         return 1
                 + members()
                         .flatMapToLong(each -> storedIndex(each.id()).stream())
@@ -73,29 +76,35 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
 
     /**
      * How far a member has stored the log, according to its own report or a leader's. A commit
-     * index proves nothing, since it rises without a disk. Empty if no report has the index. That
-     * happens if the member runs etcd, or release 0.4.0 without the autopilot, and the leader runs
-     * etcd or release 0.4.0 too.
+     * index proves nothing, since it rises even if the disk has failed. Empty if neither of the two
+     * reports the stored index. etcd never reports it. In release 0.4.0, a member reports only its
+     * own index, and only with the autopilot.
      */
     public OptionalLong storedIndex(long id) {
         Stream<Long> stored =
-                Stream.concat(Stream.of(here.storedIndexes()), others().map(Report.Running::stored))
+                Stream.concat(
+                                Stream.of(here.storedIndexes()),
+                                others().map(Report.Running::storedIndexes))
                         .filter(indexes -> indexes.containsKey(id))
                         .map(indexes -> indexes.get(id));
         // A member only applies what it has stored.
         Stream<Long> applied =
-                pilots().filter(pilot -> pilot.memberId() == id).map(Report.Pilot::appliedIndex);
+                autopilots()
+                        .filter(autopilot -> autopilot.memberId() == id)
+                        .map(Report.AutopilotInfo::appliedIndex);
         return Stream.concat(stored, applied).mapToLong(Long::longValue).max();
     }
 
     /** The reports of the other members' autopilots. */
-    public Stream<Report.Pilot> pilots() {
-        return others().map(Report.Running::pilot).filter(Objects::nonNull);
+    public Stream<Report.AutopilotInfo> autopilots() {
+        return others().map(Report.Running::autopilot).filter(Objects::nonNull);
     }
 
     /** The reports of the other voters' autopilots. */
-    public Stream<Report.Pilot> votingPilots() {
-        return pilots().filter(pilot ->
-                here.otherVoters().stream().anyMatch(voter -> voter.id() == pilot.memberId()));
+    public Stream<Report.AutopilotInfo> voterAutopilots() {
+        return autopilots()
+                .filter(autopilot ->
+                        here.otherVoters().stream()
+                                .anyMatch(voter -> voter.id() == autopilot.memberId()));
     }
 }

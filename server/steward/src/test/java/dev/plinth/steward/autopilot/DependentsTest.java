@@ -74,12 +74,12 @@ class DependentsTest {
         }
 
         @Override
-        public void waits(String why, long now) {
+        public void onWait(String why, long now) {
             reason.complete(why);
         }
 
         @Override
-        public void ended(Step taken, Outcome outcome, LocalState here, long now) {
+        public void onStepEnded(Step taken, Outcome outcome, LocalState here, long now) {
             reason.complete("taken");
         }
     }
@@ -102,8 +102,9 @@ class DependentsTest {
 
         private CompletionStage<Void> refuse(String reason) {
             return cluster.soon()
-                    .thenCompose(
-                            _ -> CompletableFuture.failedStage(RefusedException.unmapped(reason)));
+                    .thenCompose(_ ->
+                            CompletableFuture.failedStage(
+                                    RefusedException.withUnknownStatus(reason)));
         }
     }
 }

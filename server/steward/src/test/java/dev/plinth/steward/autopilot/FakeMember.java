@@ -126,7 +126,7 @@ final class FakeMember implements Controls, Peers {
     }
 
     List<String> notes() {
-        return autopilot.report(look()).notes();
+        return autopilot.report(localState()).notes();
     }
 
     void comeBack() {
@@ -143,7 +143,7 @@ final class FakeMember implements Controls, Peers {
     }
 
     @Override
-    public LocalState look() {
+    public LocalState localState() {
         Map<Long, Long> connected = new HashMap<>();
         List<ClusterMember> members = new ArrayList<>();
         for (FakeMember each : cluster.members) {
@@ -211,14 +211,15 @@ final class FakeMember implements Controls, Peers {
         if (!isUp) {
             throw new IllegalStateException("connection refused");
         }
-        Report report = look().own().with(steward.flags(), autopilot.report(look()));
+        Report report =
+                localState().ownReport().with(steward.flags(), autopilot.report(localState()));
         return isEtcd
                 ? new Response(404, "")
                 : new StewardRoutes(() -> report, null, null).respond(route, "", "").join();
     }
 
     @Override
-    public CompletionStage<String> take(Step step) {
+    public CompletionStage<String> takeStep(Step step) {
         CompletableFuture<Void> done =
                 switch (step) {
                     case Step.Defragment _ ->

@@ -32,7 +32,7 @@ class KeyspaceMaintenanceTest {
                             false,
                             reconciler ->
                                     new BackoffReconciler(
-                                            disk.ofKeyspace().around(reconciler), SECOND)));
+                                            disk.ofKeyspace().wrap(reconciler), SECOND)));
         }
         stores.add(group);
         return group;
@@ -51,7 +51,7 @@ class KeyspaceMaintenanceTest {
         FakeCluster alarmed = keyspace();
         FakeCluster other = keyspace();
         List<DiskTurns.Turn> taken = disks.stream().map(DiskTurns::ofMainStore).toList();
-        assertThat(taken).allMatch(DiskTurns.Turn::take);
+        assertThat(taken).allMatch(DiskTurns.Turn::tryAcquire);
         sparse.member(1).holds(900, 100);
         other.member(1).holds(900, 100);
         alarmed.raise(AlarmType.NOSPACE, 1);
@@ -59,24 +59,24 @@ class KeyspaceMaintenanceTest {
         assertThat(sparse.actions).isEmpty();
         assertThat(alarmed.alarms).isEmpty();
 
-        taken.forEach(DiskTurns.Turn::leave);
+        taken.forEach(DiskTurns.Turn::release);
         pass(150);
         assertThat(sparse.actions).containsExactly("m1 defragments");
         assertThat(other.actions).containsExactly("m1 defragments");
-        assertThat(taken).allMatch(DiskTurns.Turn::take);
+        assertThat(taken).allMatch(DiskTurns.Turn::tryAcquire);
     }
 
     @Test
     void nextTurnIsKeptForTheMainStoreForAWhile() {
         DiskTurns disk = disks.getFirst();
         DiskTurns.Turn shop = disk.ofKeyspace();
-        assertThat(shop.take()).isTrue();
-        assertThat(disk.ofKeyspace().take()).isFalse();
-        assertThat(disk.ofMainStore().take()).isFalse();
-        shop.leave();
-        assertThat(shop.take()).isFalse();
+        assertThat(shop.tryAcquire()).isTrue();
+        assertThat(disk.ofKeyspace().tryAcquire()).isFalse();
+        assertThat(disk.ofMainStore().tryAcquire()).isFalse();
+        shop.release();
+        assertThat(shop.tryAcquire()).isFalse();
         now += 3 * SECOND;
-        assertThat(shop.take()).isTrue();
+        assertThat(shop.tryAcquire()).isTrue();
     }
 
     @Test

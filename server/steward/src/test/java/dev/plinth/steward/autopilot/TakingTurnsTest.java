@@ -104,7 +104,7 @@ class TakingTurnsTest {
         five.member(2).steward.stop();
         five.member(3).isUp = false;
         five.member(4).isEtcd = true;
-        var fit = five.member(1).steward.fitToLead();
+        var fit = five.member(1).steward.eligibleSuccessors();
         five.deliverAll();
         assertThat(fit).isCompletedWithValue(Set.of(4L, 5L));
     }

@@ -76,7 +76,7 @@ class RejoinTest {
             return CompletableFuture.completedFuture(
                     route == PeerRoute.MEMBERS
                             ? new Peers.Response(200, MemberJson.writeList(members))
-                            : new Peers.Response(503, Repairs.UNKNOWN + OWN));
+                            : new Peers.Response(503, Repairs.UNKNOWN_MEMBER_PREFIX + OWN));
         }
         if (url.equals(HELPER) && (route == PeerRoute.MEMBERS || slowSteps.isEmpty())) {
             if (route == PeerRoute.REJOIN) {
@@ -103,7 +103,7 @@ class RejoinTest {
                         new Rejoin.Cause("page 7 is damaged", null, false),
                         List.of(HELPER, SILENT),
                         this::send,
-                        ConfigRules.conclude(
+                        ConfigRules.buildConfig(
                                 new FlagParser(FlagTable.standard()).parse(flags).values()),
                         disk,
                         dir,
@@ -147,7 +147,7 @@ class RejoinTest {
 
     private boolean wantsVote() throws Exception {
         LinuxDisk disk = new LinuxDisk();
-        return new RejoinMark(disk, new DataDir(disk, root, null, QuietLog.create())).wantsVote();
+        return new RejoinMark(disk, new DataDir(disk, root, null, QuietLog.create())).wasVoter();
     }
 
     @ParameterizedTest
@@ -222,6 +222,6 @@ class RejoinTest {
 
         assertThatThrownBy(this::rejoin)
                 .isInstanceOf(StartException.class)
-                .hasMessageContaining(Repairs.UNKNOWN);
+                .hasMessageContaining(Repairs.UNKNOWN_MEMBER_PREFIX);
     }
 }

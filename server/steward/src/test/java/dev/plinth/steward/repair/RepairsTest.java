@@ -76,7 +76,7 @@ class RepairsTest {
                         1,
                         isOwn ? Set.of(Report.Flag.DAMAGED) : Set.of(),
                         null)
-                .withStoredAndWaits(Map.of(id, id == hungId ? 10 : index), List.of());
+                .withStoredIndexesAndWaitReasons(Map.of(id, id == hungId ? 10 : index), List.of());
     }
 
     private CompletableFuture<Peers.Response> send(
@@ -88,7 +88,7 @@ class RepairsTest {
 
     private final class DamagedMember implements Controls {
         @Override
-        public LocalState look() {
+        public LocalState localState() {
             return new LocalState(
                     report(OWN_ID),
                     index,
@@ -120,7 +120,7 @@ class RepairsTest {
         }
 
         @Override
-        public CompletionStage<String> take(Step step) {
+        public CompletionStage<String> takeStep(Step step) {
             taken.add(step);
             return step instanceof Step.Restart
                     ? CompletableFuture.completedStage("")
@@ -134,15 +134,15 @@ class RepairsTest {
         DataDir dir = new DataDir(disk, root, null, log);
         Files.createDirectories(dir.snap());
         FoundDamage damage = new FoundDamage(MarkFile.ofDamage(disk, dir), log);
-        damage.found("page 7 is damaged");
+        damage.record("page 7 is damaged");
         MarkFile owed = MarkFile.ofOwedRepairs(disk, dir);
         owed.set(REMOVED_URL);
         return new Repairs(
-                ConfigRules.conclude(
+                ConfigRules.buildConfig(
                         new FlagParser(FlagTable.standard())
                                 .parse(List.of("--auto-repair"))
                                 .values()),
-                controls::look,
+                controls::localState,
                 controls::probe,
                 controls::confirmQuorum,
                 _ -> false,
@@ -166,7 +166,7 @@ class RepairsTest {
                         TestClock.ofNanos(() -> now));
         for (; now < 60 * SECOND && !taken.contains(new Step.Restart()); now += SECOND / 10) {
             if (isAskedForHelp) {
-                var _ = repairs.askForRejoin("{\"peerURLs\": [\"" + REMOVED_URL + "\"]}");
+                var _ = repairs.handleRejoinRequest("{\"peerURLs\": [\"" + REMOVED_URL + "\"]}");
             }
             var _ = steward.doWork();
         }
@@ -202,11 +202,11 @@ class RepairsTest {
     @Test
     void onlyAMemberThatHasCaughtUpConfirmsItsList() throws Exception {
         Repairs repairs = repairs(new DamagedMember());
-        assertThat(repairs.askForRejoin(Repairs.LIST_REQUEST).join().text())
+        assertThat(repairs.handleRejoinRequest(Repairs.LIST_REQUEST).join().text())
                 .isEqualTo(MemberJson.writeList(members));
 
         appliedMembers = voters(2);
-        assertThat(repairs.askForRejoin(Repairs.LIST_REQUEST).join())
+        assertThat(repairs.handleRejoinRequest(Repairs.LIST_REQUEST).join())
                 .isEqualTo(new Peers.Response(503, Safety.NO_QUORUM));
     }
 }

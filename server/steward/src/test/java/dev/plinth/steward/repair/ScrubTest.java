@@ -84,7 +84,7 @@ class ScrubTest {
                                 (_, _, _) -> PeerTransport.NONE));
         members.add(member);
         return new StewardAssembly(
-                        member.opened().around().config(), null, clock, new Random(1), log)
+                        member.opened().context().config(), null, clock, new Random(1), log)
                 .components(
                         member.opened(),
                         new IdleHost(member.transport(), member.cluster()),
@@ -112,7 +112,7 @@ class ScrubTest {
     }
 
     private static boolean reportsDamage(StewardAssembly.Components components) {
-        return ((Report.Running) components.routes().reports().get()).is(Report.Flag.DAMAGED);
+        return ((Report.Running) components.routes().reports().get()).hasFlag(Report.Flag.DAMAGED);
     }
 
     private void readDamagedPage() {

@@ -133,7 +133,7 @@ class SafetyTest {
         "uUUD, ''"
     })
     void memberWaitsBeforeItStopsOnlyIfThatKeepsAQuorum(String pattern, String expected) {
-        assertThat(safety(pattern).isWorthStaying() ? objection(pattern, new Step.Stop()) : "")
+        assertThat(safety(pattern).isWorthDelayingStop() ? objection(pattern, new Step.Stop()) : "")
                 .isEqualTo(expected);
     }
 
@@ -153,7 +153,7 @@ class SafetyTest {
     @CsvSource({"UWW, true", "UW, true", "UUW, false", "UDD, false", "UAA, false", "UWD, false"})
     void quorumIsOnlyLostWithVolumesThatAreKnownToBeGone(String pattern, boolean isLost) {
         Safety safety = safety(pattern);
-        assertThat(safety.hasLostQuorum(safety.survey().here().own())).isEqualTo(isLost);
+        assertThat(safety.hasLostQuorum(safety.survey().here().ownReport())).isEqualTo(isLost);
     }
 
     /** The survey of a follower, which only knows what the reports say. */
@@ -161,13 +161,13 @@ class SafetyTest {
             String pattern, Map<Long, Long> storedAtLeader, long... suspects) {
         Survey survey = safety(pattern).survey();
         LocalState here = survey.here();
-        Report.Running own = here.own();
+        Report.Running own = here.ownReport();
         Map<String, Report> reports = new TreeMap<>(survey.reports().byUrl());
         reports.computeIfPresent(
                 "url1",
                 (_, it) ->
                         it instanceof Report.Running leader
-                                ? leader.withStoredAndWaits(storedAtLeader, List.of())
+                                ? leader.withStoredIndexesAndWaitReasons(storedAtLeader, List.of())
                                 : it);
         LocalState follower =
                 new LocalState(
@@ -175,15 +175,15 @@ class SafetyTest {
                                 7,
                                 1,
                                 2,
-                                own.index(),
+                                own.commitIndex(),
                                 own.members(),
                                 Set.of(),
                                 1,
                                 own.flags(),
                                 null),
-                        own.index(),
+                        own.commitIndex(),
                         here.connectedNanos(),
-                        Map.of(1L, own.index()),
+                        Map.of(1L, own.commitIndex()),
                         LongStream.of(suspects)
                                 .mapToObj(id ->
                                         AlarmMember.newBuilder()
@@ -196,7 +196,7 @@ class SafetyTest {
                         false,
                         0,
                         0);
-        return new Safety(new Survey(follower, true, own.index(), new Reports(reports)));
+        return new Safety(new Survey(follower, true, own.commitIndex(), new Reports(reports)));
     }
 
     @Test
@@ -214,7 +214,7 @@ class SafetyTest {
     @Test
     void voterWhoseDiskNobodyKnowsHoldsUpNoPodAndNoMaintenance() {
         assertThat(atFollower("UEE", Map.of()).objection(new Step.Stop())).isNull();
-        assertThat(atFollower("UEE", Map.of()).trouble(0)).isNull();
+        assertThat(atFollower("UEE", Map.of()).healthProblem(0)).isNull();
     }
 
     @Test

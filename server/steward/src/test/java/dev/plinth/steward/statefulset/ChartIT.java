@@ -172,8 +172,8 @@ class ChartIT {
     @Test
     void replicasJoinServeLoseAVolumeAndLeave() throws Exception {
         inKubernetes((release, pods) -> {
-            int first = PodNames.replica(0);
-            int second = PodNames.replica(1);
+            int first = PodNames.convertReplicaNumber(0);
+            int second = PodNames.convertReplicaNumber(1);
             release.run(INSTALL + " --set replicaCount=1,readReplicaCount=2").succeeded();
             pods.start(first);
             pods.start(second);

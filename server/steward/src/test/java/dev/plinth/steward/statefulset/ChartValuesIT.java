@@ -121,7 +121,7 @@ class ChartValuesIT {
                         "--backup-url=s3://a/b",
                         "--auto-compaction-retention=1000000");
         var config =
-                ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
+                ConfigRules.buildConfig(new FlagParser(FlagTable.standard()).parse(flags).values());
         assertThat(config.steward().isPod()).isTrue();
     }
 

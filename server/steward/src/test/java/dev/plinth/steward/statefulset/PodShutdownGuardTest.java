@@ -40,10 +40,10 @@ class PodShutdownGuardTest {
                         Proxy.newProxyInstance(
                                 Kubernetes.Api.class.getClassLoader(),
                                 new Class<?>[] {Kubernetes.Api.class},
-                                (_, _, _) -> new SetSize(3, 3));
+                                (_, _, _) -> new StatefulSetSize(3, 3));
         shutdownGuard =
                 new PodShutdownGuard(new Pod(config, api, Runnable::run, QuietLog.create()));
-        mayStop = shutdownGuard.begin();
+        mayStop = shutdownGuard.requestShutdown();
     }
 
     private static Report.Running report(long id, long leaderId) {

@@ -26,7 +26,7 @@ class PodTest {
     void namesOfAllPodsFollowFromOne() throws ConfigException {
         PodNames names =
                 PodNames.of("a-1-12", List.of("https://a-1-12.a-1-headless.shop.svc:2380"));
-        assertThat(names.own()).isEqualTo(12);
+        assertThat(names.ownNumber()).isEqualTo(12);
         assertThat(names.url(0)).isEqualTo("https://a-1-0.a-1-headless.shop.svc:2380");
         assertThat(names.ordinalOf(at("https://a-1-3.a-1-headless.shop.svc:2380"))).isEqualTo(3);
         assertThat(names.ordinalOf(at("https://a-1-3.a-1-headless.bank.svc:2380")))
@@ -56,7 +56,7 @@ class PodTest {
                         flag);
         var values = new FlagParser(FlagTable.standard()).parse(flags).values();
         assertThatThrownBy(() ->
-                        Pod.ofProcess(ConfigRules.conclude(values), Map.of(), QuietLog.create()))
+                        Pod.ofProcess(ConfigRules.buildConfig(values), Map.of(), QuietLog.create()))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining(message);
     }

@@ -198,7 +198,7 @@ final class Pods implements AutoCloseable {
         pods.remove(ordinal);
     }
 
-    /** Starts a pod. A replica has the number from {@link PodNames#replica}. */
+    /** Starts a pod. A replica has the number from {@link PodNames#convertReplicaNumber}. */
     void start(int ordinal) throws IOException {
         JsonObject set = ordinal < 0 ? release.statefulSet("-replica") : release.statefulSet();
         JsonElement spec = at(set, "spec.template.spec");

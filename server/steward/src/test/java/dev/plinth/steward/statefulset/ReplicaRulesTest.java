@@ -63,7 +63,9 @@ class ReplicaRulesTest {
             PodNames names = new PodNames(NAMES.set(), pod, NAMES.scheme(), NAMES.domain());
             Reports voters =
                     new Reports(new TreeMap<>(Map.of(NAMES.url(0), running(1, LEARNERS_MAX))));
-            SetState set = new SetState(names, new SetSize(2, 2), new ClusterRecord("7", ""), null);
+            StatefulSetState set =
+                    new StatefulSetState(
+                            names, new StatefulSetSize(2, 2), new ClusterRecord("7", ""), null);
             switch (new StartRules(waiting, "", set, voters).decide()) {
                 case StartRules.Join _ -> {
                     volumes.put(pod, waiting.wantedId());
@@ -71,7 +73,8 @@ class ReplicaRulesTest {
                 }
                 case StartRules.ChooseAnotherId() ->
                         states.put(pod, new Report.Waiting(++lastId, false));
-                case StartRules.Found _ -> throw new AssertionError("a replica founds a cluster");
+                case StartRules.Bootstrap _ ->
+                        throw new AssertionError("a replica founds a cluster");
                 case StartRules.Wait _ -> {}
             }
         } else if (id == null || removed.contains(id)) {
@@ -86,17 +89,19 @@ class ReplicaRulesTest {
         SortedMap<String, Report> reports = new TreeMap<>();
         states.forEach((pod, report) -> reports.put(NAMES.url(pod), report));
         Set<Long> all = members.stream().map(ClusterMember::id).collect(Collectors.toSet());
-        SetSize size = new SetSize(2, 2);
+        StatefulSetSize size = new StatefulSetSize(2, 2);
         Survey survey = Surveys.of(own, all, all, new Reports(reports));
-        Step step = new LeaderRules(new SetState(NAMES, size, null, wanted), size, survey).decide();
+        Step step =
+                new LeaderRules(new StatefulSetState(NAMES, size, null, wanted), size, survey)
+                        .decide();
         switch (step) {
             case Step.AddLearner(long id, List<String> urls) -> {
-                int pod = NAMES.replicaOf(new ClusterMember(id, "", urls, List.of(), true));
+                int pod = NAMES.replicaNumberOf(new ClusterMember(id, "", urls, List.of(), true));
                 assertThat(replicas()).doesNotContain(pod);
                 members.add(SimulatedSet.pod(id, pod, true));
             }
             case Step.Remove(ClusterMember member, _) -> {
-                int pod = NAMES.replicaOf(member);
+                int pod = NAMES.replicaNumberOf(member);
                 if (wantedPods().anyMatch(each -> each == pod)) {
                     assertThat(volumes.getOrDefault(pod, 0L))
                             .as("a replica is removed with its data")
@@ -111,11 +116,14 @@ class ReplicaRulesTest {
     }
 
     private IntStream wantedPods() {
-        return IntStream.range(0, wanted).map(PodNames::replica);
+        return IntStream.range(0, wanted).map(PodNames::convertReplicaNumber);
     }
 
     private List<Integer> replicas() {
-        return members.stream().filter(ClusterMember::isLearner).map(NAMES::replicaOf).toList();
+        return members.stream()
+                .filter(ClusterMember::isLearner)
+                .map(NAMES::replicaNumberOf)
+                .toList();
     }
 
     private void settle() {
@@ -133,7 +141,7 @@ class ReplicaRulesTest {
             removed.retainAll(Set.copyOf(volumes.values()));
             for (int step = 0; step < 60; step++) {
                 int number = random.nextInt(REPLICAS_MAX);
-                int pod = PodNames.replica(number);
+                int pod = PodNames.convertReplicaNumber(number);
                 switch (random.nextInt(10)) {
                     case 0 -> wanted = random.nextInt(REPLICAS_MAX + 1);
                     case 1 -> states.remove(pod);
@@ -152,14 +160,15 @@ class ReplicaRulesTest {
             assertThat(members)
                     .filteredOn(ClusterMember::isLearner)
                     .allMatch(member ->
-                            Long.valueOf(member.id()).equals(volumes.get(NAMES.replicaOf(member))));
+                            Long.valueOf(member.id())
+                                    .equals(volumes.get(NAMES.replicaNumberOf(member))));
         }
     }
 
     @Test
     void noReplicaJoinsWhileVotersMayDisagreeAboutTheLimit() {
         wanted = 1;
-        turnOf(PodNames.replica(0));
+        turnOf(PodNames.convertReplicaNumber(0));
         states.put(1, running(2, 0));
         assertThat(lead().toString())
                 .contains("cannot add db-replica-0: db-1 has another --max-learners");
@@ -177,7 +186,7 @@ class ReplicaRulesTest {
 
     @Test
     void aPromotedReplicaIsLeftAlone() {
-        members.add(SimulatedSet.pod(9, PodNames.replica(0), false));
+        members.add(SimulatedSet.pod(9, PodNames.convertReplicaNumber(0), false));
         assertThat(lead()).isEqualTo(new Step.Wait(""));
     }
 
@@ -186,7 +195,7 @@ class ReplicaRulesTest {
         PodNames names =
                 PodNames.of("db-replica-2", List.of("http://db-replica-2.h:2380")).asReplica();
         assertThat(names.url(0)).isEqualTo("http://db-0.h:2380");
-        assertThat(names.url(names.own())).isEqualTo("http://db-replica-2.h:2380");
+        assertThat(names.url(names.ownNumber())).isEqualTo("http://db-replica-2.h:2380");
         assertThatThrownBy(() -> PodNames.of("db-2", List.of("http://db-2.h:2380")).asReplica())
                 .hasMessageContaining("db-replica-0");
     }

@@ -198,7 +198,7 @@ final class SimulatedSet {
     private void waitForMember(int ordinal, Pod pod) {
         var own = new Report.Waiting(pod.wantedId, pod.data != null);
         switch (new StartRules(own, pod.claim, state(ordinal), reports(ordinal)).decide()) {
-            case StartRules.Found _ -> found(ordinal, pod);
+            case StartRules.Bootstrap _ -> found(ordinal, pod);
             case StartRules.Join _ -> begin(pod, pod.wantedId, new View(List.of(), Set.of()));
             case StartRules.ChooseAnotherId() -> pod.wantedId = ++lastId;
             case StartRules.Wait(String reason) -> reasons.put(ordinal, reason);
@@ -228,7 +228,7 @@ final class SimulatedSet {
     }
 
     private void lead(int ordinal, Data data) {
-        SetSize size = size();
+        StatefulSetSize size = size();
         if (size == null) {
             return;
         }
@@ -331,9 +331,9 @@ final class SimulatedSet {
         return new Reports(states);
     }
 
-    private SetState state(int asking) {
+    private StatefulSetState state(int asking) {
         PodNames names = new PodNames(NAMES.set(), asking, NAMES.scheme(), NAMES.domain());
-        return new SetState(names, size(), record(), null);
+        return new StatefulSetState(names, size(), record(), null);
     }
 
     private Report.Running running(Data data) {
@@ -350,9 +350,9 @@ final class SimulatedSet {
                 null);
     }
 
-    private @Nullable SetSize size() {
+    private @Nullable StatefulSetSize size() {
         return isApiUp
-                ? new SetSize(replicas, (int) pods.stream().filter(pod -> pod.isUp).count())
+                ? new StatefulSetSize(replicas, (int) pods.stream().filter(pod -> pod.isUp).count())
                 : null;
     }
 

@@ -24,7 +24,7 @@ class StatefulSetReconcilerTest {
     }
 
     private static List<Boolean> needOperator(StatefulSetReconciler reconciler, String reason) {
-        reconciler.waits(reason, 0);
+        reconciler.onWait(reason, 0);
         return reconciler
                 .conditions()
                 .map(LoggedCondition::text)
@@ -42,11 +42,12 @@ class StatefulSetReconcilerTest {
                                 "--name=db-0",
                                 "--initial-advertise-peer-urls=http://db-0.db:2380"));
         Pod pod = new Pod(config, unused(Kubernetes.Api.class), Runnable::run, QuietLog.create());
-        StatefulSetReconciler reconciler = new StatefulSetReconciler(pod, unused(Pod.Ends.class));
+        StatefulSetReconciler reconciler =
+                new StatefulSetReconciler(pod, unused(Pod.MemberLifecycle.class));
 
         assertThat(needOperator(reconciler, "db-3 is not a voter yet")).containsExactly(false);
-        assertThat(needOperator(reconciler, Safety.NO_ROOM)).containsExactly(true);
-        assertThat(needOperator(reconciler, "cannot add x: " + ReplicaRules.NO_ROOM))
+        assertThat(needOperator(reconciler, Safety.TOO_MANY_LEARNERS)).containsExactly(true);
+        assertThat(needOperator(reconciler, "cannot add x: " + ReplicaRules.TOO_MANY_LEARNERS))
                 .containsExactly(true);
         assertThat(needOperator(reconciler, "")).isEmpty();
     }

@@ -31,7 +31,7 @@ class ReportsTest {
                     Set.of(-3L),
                     10,
                     Set.of(Report.Flag.DAMAGED, Report.Flag.STOPPING, Report.Flag.BUSY),
-                    new Report.Pilot(
+                    new Report.AutopilotInfo(
                             -5, 8, true, 3, 4, AutopilotStatus.State.PAUSED, List.of("a note")));
 
     private static @Nullable Report ask(Function<PeerRoute, Peers.Response> process) {
@@ -94,7 +94,8 @@ class ReportsTest {
                  "priority": 3, "syncNanos": 0}\
                 """;
         var pilot =
-                new Report.Pilot(1, 5, true, 3, 0, AutopilotStatus.State.ALWAYS_ACTIVE, List.of());
+                new Report.AutopilotInfo(
+                        1, 5, true, 3, 0, AutopilotStatus.State.ALWAYS_ACTIVE, List.of());
         assertThat(
                         ask(
                                 404,

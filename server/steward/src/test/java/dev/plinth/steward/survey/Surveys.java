@@ -15,7 +15,7 @@ public final class Surveys {
         LocalState here =
                 new LocalState(
                         own,
-                        own.index(),
+                        own.commitIndex(),
                         connected.stream().collect(Collectors.toMap(id -> id, _ -> Long.MAX_VALUE)),
                         own.members().stream()
                                 .collect(
@@ -23,7 +23,7 @@ public final class Surveys {
                                                 ClusterMember::id,
                                                 each ->
                                                         caughtUp.contains(each.id())
-                                                                ? own.index()
+                                                                ? own.commitIndex()
                                                                 : 0)),
                         List.of(),
                         new DatabaseSpace(0, 0, -1),
@@ -31,6 +31,6 @@ public final class Surveys {
                         false,
                         0,
                         0);
-        return new Survey(here, true, own.index(), reports);
+        return new Survey(here, true, own.commitIndex(), reports);
     }
 }

@@ -11,7 +11,7 @@ import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
-import dev.plinth.server.backup.restore.HistoryChoice.Extent;
+import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
 import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -26,31 +26,31 @@ import java.util.function.Function;
 /**
  * Finds the data of each keyspace in a continuous backup, for a restore of the whole cluster.
  *
- * <p>A <em>history</em> is a series of copies and changes without a gap, and an {@link Extent}
+ * <p>A <em>history</em> is a series of copies and changes without a gap, and a {@link Candidate}
  * describes one. A keyspace's folder in the backup may hold histories of several raft groups,
  * because a keyspace gets a new cluster ID whenever it is restored or created again. This class
- * takes the group that the restored catalog names. So its choice stays the same when members that
- * were restored earlier already add to the backup.
+ * takes the group that the restored catalog names. So all members make the same choice, even if
+ * those that were restored first have already added new histories to the backup.
  *
  * @param target the backup of the main store, which has the keyspaces' backups in subfolders
- * @param archives opens a folder of the target, with the backup's encryption keys
+ * @param archiveFactory opens a folder of the target, with the backup's encryption keys
  * @param goal the state to restore: the newest one, or that at a time
- * @param reached the restored state of the main store
+ * @param restoredMoment the restored state of the main store
  * @param gapEndMillis the end of the period after that state for which the main store's backup has
  *     no data; see {@link #gapEndMillis(HistoryChoice, RestoreGoal, Moment)}
- * @param fromFlags the value of {@code --from} and the further flags that read this backup, for
- *     advice in messages
+ * @param backupSourceFlags the value of {@code --from} and the further flags that read this backup,
+ *     for advice in messages
  */
 public record BackupKeyspaces(
         Disk disk,
         Clock clock,
         Console console,
         Target target,
-        Function<Target, Archive> archives,
+        Function<Target, Archive> archiveFactory,
         RestoreGoal goal,
-        Moment reached,
+        Moment restoredMoment,
         long gapEndMillis,
-        String fromFlags)
+        String backupSourceFlags)
         implements KeyspaceSource {
     private static final String FOLDER = "keyspaces";
 
@@ -58,29 +58,29 @@ public record BackupKeyspaces(
      * Describes a restored state. The text is the same on all members that have restored the same
      * log entry.
      */
-    public static String describe(Moment reached) {
-        return reached + ", entry " + reached.index();
+    public static String describe(Moment moment) {
+        return moment + ", entry " + moment.index();
     }
 
     /**
      * Returns the end of the gap: the period after the restored state for which the main store's
      * backup has no data. A keyspace that was created in the gap counts as lost. A keyspace that
-     * was created after it counts as left out, because the operator could have chosen a later
+     * was created after the gap counts as excluded, because the operator could have chosen a later
      * state.
      *
      * @return a wall-clock time; {@code Long.MAX_VALUE} if no later history exists, and {@code
      *     Long.MIN_VALUE}, meaning no gap, if the operator has chosen a time or a revision
      */
-    public static long gapEndMillis(HistoryChoice main, RestoreGoal goal, Moment reached)
+    public static long gapEndMillis(HistoryChoice main, RestoreGoal goal, Moment restoredMoment)
             throws IOException {
         if (!goal.equals(RestoreGoal.NEWEST)) {
             return Long.MIN_VALUE;
         }
         long end = Long.MAX_VALUE;
         // An empty name selects all histories. One without a first moment cannot be restored.
-        for (Extent each : main.named(/* name= */ "")) {
+        for (Candidate each : main.named(/* name= */ "")) {
             long start = HistoryChoice.start(each).millis();
-            if (each.first() != null && start > reached.millis()) {
+            if (each.first() != null && start > restoredMoment.millis()) {
                 // End the gap a little earlier, because the keyspaces of a restored cluster may
                 // begin their histories before its main store does.
                 end = Math.min(end, start - Moment.SKEW_MILLIS);
@@ -90,24 +90,27 @@ public record BackupKeyspaces(
     }
 
     @Override
-    public Part find(Keyspace keyspace) throws IOException, LackingException {
-        WatchedTarget folder = new WatchedTarget(target.within(FOLDER + "/" + keyspace.name()));
-        Archive archive = archives.apply(folder);
+    public KeyspaceData find(Keyspace keyspace) throws IOException, MissingDataException {
+        FailureTrackingTarget folder =
+                new FailureTrackingTarget(target.within(FOLDER + "/" + keyspace.name()));
+        Archive archive = archiveFactory.apply(folder);
         Observer observer = new Observer("keyspace " + keyspace.name());
         String id = MemberIds.text(keyspace.clusterId());
         try {
             HistoryChoice choice = new HistoryChoice(archive);
-            Extent newest = choice.named(/* name= */ "").getLast();
+            Candidate newest = choice.named(/* name= */ "").getLast();
             // The highest revision comes from all histories of this keyspace, including those from
             // before and after its restores. The data comes only from the group with this ID.
-            choice.keepKeyspace(id);
+            choice.restrictToKeyspace(id);
             long highest = choice.highestRevision();
-            choice.keepGroup(id);
+            choice.restrictToClusterId(id);
             // The history of an idle keyspace ends with its last change, which may be before the
             // goal.
             choice.allowIdleEnd();
-            Extent chosen = choice.choose(/* name= */ "", goal, observer::warn);
-            if (!newest.cluster().equals(id) && beginsAfterState(newest) && isInGap(newest)) {
+            Candidate chosen = choice.choose(/* name= */ "", goal, observer::warn);
+            if (!newest.cluster().equals(id)
+                    && beginsAfterRestoredMoment(newest)
+                    && beginsBeforeGapEnd(newest)) {
                 observer.warn(
                         "it was restored or created again after the main store's backup ends, and this takes the content"
                                 + " from before that. Once the cluster runs, plinth ctl keyspace restore"
@@ -115,9 +118,9 @@ public record BackupKeyspaces(
                                 + newest.name()
                                 + " takes the later one");
             }
-            return new Chosen(folder, archive, chosen, highest, observer);
+            return new ChosenHistory(folder, archive, chosen, highest, observer);
         } catch (IOException e) {
-            throw lacking(folder, e);
+            throw missingData(folder, e);
         }
     }
 
@@ -125,13 +128,13 @@ public record BackupKeyspaces(
      * Whether a keyspace's history begins after the restored state of the main store. This allows
      * some skew, because the two stores may have had leaders with different clocks.
      */
-    private boolean beginsAfterState(Extent extent) throws IOException {
-        return HistoryChoice.start(extent).millis() >= reached.millis() - Moment.SKEW_MILLIS;
+    private boolean beginsAfterRestoredMoment(Candidate candidate) throws IOException {
+        return HistoryChoice.start(candidate).millis()
+                >= restoredMoment.millis() - Moment.SKEW_MILLIS;
     }
 
-    /** Whether a history that begins after the restored state begins before the end of the gap. */
-    private boolean isInGap(Extent extent) throws IOException {
-        return HistoryChoice.start(extent).millis() < gapEndMillis;
+    private boolean beginsBeforeGapEnd(Candidate candidate) throws IOException {
+        return HistoryChoice.start(candidate).millis() < gapEndMillis;
     }
 
     /**
@@ -139,49 +142,52 @@ public record BackupKeyspaces(
      * failed, this throws that failure instead: other members may be able to read the keyspace, and
      * all members must restore the same keyspaces.
      */
-    private static LackingException lacking(WatchedTarget folder, Exception cause)
+    private static MissingDataException missingData(FailureTrackingTarget folder, Exception cause)
             throws IOException {
         folder.requireNoFailure();
         // Replace control characters other than line breaks, because the text is printed.
-        return new LackingException(Failures.text(cause).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
+        return new MissingDataException(Failures.text(cause).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
     }
 
     @Override
-    public Later later(Catalog restored) throws IOException {
+    public NewerKeyspaces newerKeyspaces(Catalog restored) throws IOException {
         List<String> lost = new ArrayList<>();
         List<String> excluded = new ArrayList<>();
         for (String name : names()) {
             if (restored.byName(name) != null) {
                 continue;
             }
-            WatchedTarget folder = new WatchedTarget(target.within(FOLDER + "/" + name));
+            FailureTrackingTarget folder =
+                    new FailureTrackingTarget(target.within(FOLDER + "/" + name));
             try {
-                Extent newest =
-                        new HistoryChoice(archives.apply(folder)).named(/* name= */ "").getLast();
-                if (isLater(newest, restored)) {
-                    (isInGap(newest) ? lost : excluded).add(name);
+                Candidate newest =
+                        new HistoryChoice(archiveFactory.apply(folder))
+                                .named(/* name= */ "")
+                                .getLast();
+                if (isNewerThanRestored(newest, restored)) {
+                    (beginsBeforeGapEnd(newest) ? lost : excluded).add(name);
                 }
             } catch (IOException _) {
                 // The remains of a deleted keyspace must not stop the restore.
                 warnOfFailure(name, folder);
             }
         }
-        return new Later(lost, excluded);
+        return new NewerKeyspaces(lost, excluded);
     }
 
     /**
      * Whether a keyspace that is not live in the restored catalog was created or undeleted after
      * the restored state. Otherwise, it was deleted before that state.
      */
-    private boolean isLater(Extent newest, Catalog restored) throws IOException {
+    private boolean isNewerThanRestored(Candidate newest, Catalog restored) throws IOException {
         boolean isListedAsDeleted =
                 !newest.cluster().isEmpty()
                         && restored.byClusterId(MemberIds.parse(newest.cluster())) != null;
-        return newest.last().millis() > reached.millis() + Moment.SKEW_MILLIS
-                || (!isListedAsDeleted && beginsAfterState(newest));
+        return newest.last().millis() > restoredMoment.millis() + Moment.SKEW_MILLIS
+                || (!isListedAsDeleted && beginsAfterRestoredMoment(newest));
     }
 
-    private void warnOfFailure(String name, WatchedTarget folder) {
+    private void warnOfFailure(String name, FailureTrackingTarget folder) {
         try {
             folder.requireNoFailure();
         } catch (IOException e) {
@@ -198,31 +204,31 @@ public record BackupKeyspaces(
     }
 
     /** The history that was chosen for one keyspace. */
-    private final class Chosen implements Part {
-        private final WatchedTarget folder;
+    private final class ChosenHistory implements KeyspaceData {
+        private final FailureTrackingTarget folder;
         private final Archive archive;
-        private final Extent extent;
+        private final Candidate candidate;
         private final long highestRevision;
         private final Observer observer;
 
-        Chosen(
-                WatchedTarget folder,
+        ChosenHistory(
+                FailureTrackingTarget folder,
                 Archive archive,
-                Extent extent,
+                Candidate candidate,
                 long highestRevision,
                 Observer observer) {
             this.folder = folder;
             this.archive = archive;
-            this.extent = extent;
+            this.candidate = candidate;
             this.highestRevision = highestRevision;
             this.observer = observer;
         }
 
         @Override
-        public String key() {
-            return extent.name()
+        public String contentId() {
+            return candidate.name()
                     + " "
-                    + describe(extent.last())
+                    + describe(candidate.last())
                     + " "
                     + goal
                     + " "
@@ -230,21 +236,21 @@ public record BackupKeyspaces(
         }
 
         @Override
-        public State writeTo(Path database) throws IOException, LackingException {
+        public State writeTo(Path database) throws IOException, MissingDataException {
             try (DatabaseBuilder builder =
-                    new DatabaseBuilder(disk, database, StoppedReplicas.DATABASE)) {
+                    new DatabaseBuilder(disk, database, StoppedReplicas.DATABASE_OPTIONS)) {
                 Moment state;
                 try {
                     state =
-                            new BackupReplay(archive, extent.history(), goal, builder, observer)
+                            new BackupReplay(archive, candidate.history(), goal, builder, observer)
                                     .run();
                 } catch (IOException e) {
-                    throw lacking(folder, e);
+                    throw missingData(folder, e);
                 }
                 builder.finish(state);
                 return new State(describe(state), state.revision(), highestRevision);
             } catch (StoreCorruptedException e) {
-                throw lacking(folder, e);
+                throw missingData(folder, e);
             }
         }
     }

@@ -51,7 +51,7 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
     private final Options options;
     private final Map<SchemaBucket, Bucket> buckets = new HashMap<>();
     private @Nullable Database database;
-    private @Nullable WriteTransaction write;
+    private @Nullable WriteTransaction transaction;
     private long compactAtBytes = COMPACT_BYTES_MIN;
     private boolean hasFreePages;
 
@@ -88,10 +88,10 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
      * Returns a bucket of the open write transaction. Begins a transaction first if there is none.
      */
     private Bucket bucket(SchemaBucket wanted) {
-        if (write == null) {
-            write = database().beginWrite();
+        if (transaction == null) {
+            transaction = database().beginWrite();
             for (SchemaBucket each : SchemaBucket.values()) {
-                Bucket bucket = write.createBucketIfMissing(each.nameBytes());
+                Bucket bucket = transaction.createBucketIfMissing(each.nameBytes());
                 bucket.setFillPercent(PAGE_FILL_SHARE);
                 buckets.put(each, bucket);
             }
@@ -108,23 +108,23 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
 
     /**
      * Commits the rows so far. The replay calls this after each object of the backup. A compaction
-     * is only possible if {@code isComplete}, which means that the rows form a state that the
+     * is only possible if {@code isConsistent}, which means that the rows form a state that the
      * cluster had.
      */
     @Override
-    public void pause(boolean isComplete) {
+    public void endOfObject(boolean isConsistent) {
         commit();
-        if (isComplete && database().stats().inUseBytes() >= compactAtBytes) {
+        if (isConsistent && database().stats().inUseBytes() >= compactAtBytes) {
             compactIfDue();
             compactAtBytes = Math.max(COMPACT_BYTES_MIN, 2 * database().stats().inUseBytes());
         }
     }
 
     private void commit() {
-        if (write != null) {
-            write.commit();
-            write.close();
-            write = null;
+        if (transaction != null) {
+            transaction.commit();
+            transaction.close();
+            transaction = null;
         }
     }
 
@@ -132,11 +132,11 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
      * Records the consistent index, finishes any compaction, makes the file durable and closes it.
      * If a compaction has freed pages, this also defragments the file.
      */
-    public void finish(Moment reached) throws IOException {
+    public void finish(Moment restoredMoment) throws IOException {
         bucket(SchemaBucket.META)
                 .put(
                         MetaKeys.consistentIndex(),
-                        ByteBuffer.allocate(Long.BYTES).putLong(reached.index()).array());
+                        ByteBuffer.allocate(Long.BYTES).putLong(restoredMoment.index()).array());
         commit();
         compactIfDue();
         database().checkpoint();
@@ -177,9 +177,9 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
 
     @Override
     public void close() {
-        if (write != null) {
-            write.close();
-            write = null;
+        if (transaction != null) {
+            transaction.close();
+            transaction = null;
         }
         if (database != null) {
             database.close();

@@ -15,12 +15,12 @@ public interface KeyspaceSource {
     KeyspaceSource NONE =
             new KeyspaceSource() {
                 @Override
-                public Part find(Keyspace keyspace) throws LackingException {
-                    throw new LackingException("the snapshot has only the main store");
+                public KeyspaceData find(Keyspace keyspace) throws MissingDataException {
+                    throw new MissingDataException("the snapshot has only the main store");
                 }
 
                 @Override
-                public String fromFlags() {
+                public String backupSourceFlags() {
                     return "FILE";
                 }
             };
@@ -28,10 +28,10 @@ public interface KeyspaceSource {
     /**
      * Thrown if the source lacks a keyspace or its data is damaged. Another attempt cannot help.
      */
-    final class LackingException extends Exception {
+    final class MissingDataException extends Exception {
         private static final long serialVersionUID = 1;
 
-        public LackingException(String reason) {
+        public MissingDataException(String reason) {
             super(reason);
         }
     }
@@ -51,9 +51,10 @@ public interface KeyspaceSource {
         }
 
         /**
-         * Returns this state or the other, whichever lacks more revisions that clients have seen.
+         * Returns this state or {@code other}, whichever is further behind its {@code
+         * seenRevision}.
          */
-        public State worse(State other) {
+        public State worseOf(State other) {
             return other.seenRevision - other.revision > seenRevision - revision ? other : this;
         }
     }
@@ -64,18 +65,18 @@ public interface KeyspaceSource {
      * @param lost the keyspaces whose creation the main store's backup has missed
      * @param excluded the keyspaces that belong to a later moment or history than the chosen one
      */
-    record Later(List<String> lost, List<String> excluded) {}
+    record NewerKeyspaces(List<String> lost, List<String> excluded) {}
 
     /** One keyspace's data in the source. */
-    interface Part {
+    interface KeyspaceData {
         /**
-         * Identifies the content, so that a repeated restore can skip work that it has done. The
-         * key stays the same as long as {@link #writeTo} gives the same state.
+         * Identifies the content, so that a repeated restore can skip work that it has done. The ID
+         * stays the same as long as {@link #writeTo} gives the same state.
          */
-        String key();
+        String contentId();
 
         /** Creates the database file. */
-        State writeTo(Path database) throws IOException, LackingException;
+        State writeTo(Path database) throws IOException, MissingDataException;
     }
 
     /**
@@ -83,14 +84,14 @@ public interface KeyspaceSource {
      *
      * @throws IOException if the source cannot be read now
      */
-    Part find(Keyspace keyspace) throws IOException, LackingException;
+    KeyspaceData find(Keyspace keyspace) throws IOException, MissingDataException;
 
     /**
      * Looks for keyspaces that are newer than the restored catalog. The default finds none. A
-     * continuous backup overrides it, because it may go on after the restored state.
+     * continuous backup overrides this, because it may have data from after the restored state.
      */
-    default Later later(Catalog restored) throws IOException {
-        return new Later(List.of(), List.of());
+    default NewerKeyspaces newerKeyspaces(Catalog restored) throws IOException {
+        return new NewerKeyspaces(List.of(), List.of());
     }
 
     /**
@@ -102,8 +103,8 @@ public interface KeyspaceSource {
     }
 
     /**
-     * Returns the value of {@code --from}, and further flags, with which {@code ctl keyspace
-     * restore} reads this source. Messages use it to advise the operator.
+     * Returns what must follow {@code ctl keyspace restore --from} to read this source: the flag's
+     * value, and any further flags. Messages use it to advise the operator.
      */
-    String fromFlags();
+    String backupSourceFlags();
 }

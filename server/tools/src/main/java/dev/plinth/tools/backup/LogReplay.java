@@ -19,7 +19,7 @@ import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.ClusterState;
-import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.apply.Waiters;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthStore;
@@ -56,7 +56,7 @@ public final class LogReplay {
                     /* restoreBytesMax= */ 64 << 20);
 
     /** Keeps the remaining lifetimes of leases, if the log has any. */
-    private static final LessorOptions LEASES =
+    private static final LessorOptions LESSOR_OPTIONS =
             new LessorOptions(
                     LessorOptions.DEFAULT.minTtlSeconds(),
                     /* expiredRetryNanos= */ 0,
@@ -74,33 +74,33 @@ public final class LogReplay {
      *
      * @throws IOException if the log does not continue the database, or has an unusable entry
      */
-    public static Result apply(Disk disk, Clock clock, Log log, Path database, Replay entries)
+    public static Result apply(Disk disk, Clock clock, Log log, Path database, Replay walContent)
             throws IOException {
         try (Backend backend =
                         Backend.open(
-                                Database.open(disk, database, StoppedReplicas.DATABASE),
+                                Database.open(disk, database, StoppedReplicas.DATABASE_OPTIONS),
                                 BackendOptions.DEFAULT);
                 KeyValueStore store =
                         KeyValueStore.open(
-                                backend, Lessor.recover(backend, LEASES), AT_FULL_SPEED)) {
+                                backend, Lessor.recover(backend, LESSOR_OPTIONS), AT_FULL_SPEED)) {
             long appliedIndex = backend.consistentIndex();
-            if (appliedIndex < entries.snapshot().index()) {
+            if (appliedIndex < walContent.snapshot().index()) {
                 throw new IOException(
                         "the database ends at index "
                                 + appliedIndex
                                 + ", and the log begins at index "
-                                + entries.snapshot().index());
+                                + walContent.snapshot().index());
             }
             Applier applier = applier(backend, store, clock, log);
-            long bytes = 0;
-            for (LogEntry each : entries.entries()) {
+            long uncommittedBytes = 0;
+            for (LogEntry each : walContent.entries()) {
                 if (each.index() > appliedIndex) {
                     apply(Entry.decode(each.bytes(), 0, each.bytes().length), backend, applier);
-                    bytes += each.bytes().length;
+                    uncommittedBytes += each.bytes().length;
                 }
-                if (bytes >= COMMIT_BYTES) {
+                if (uncommittedBytes >= COMMIT_BYTES) {
                     backend.forceCommit();
-                    bytes = 0;
+                    uncommittedBytes = 0;
                 }
             }
             backend.forceCommit();
@@ -132,16 +132,16 @@ public final class LogReplay {
         // here, with etcd's bcrypt cost.
         Passwords passwords = new Passwords(/* cost= */ 10, new SecureRandom(), Runnable::run);
         NoListeners noListeners = new NoListeners();
-        Log quiet = log.scoped("step", "apply the log", /* isRoutine= */ _ -> true);
+        Log quiet = log.scoped("step", "apply the log", /* demotesLevel= */ _ -> true);
         return new Applier(
                 new Applier.State(
                         store,
                         new AlarmStore(backend),
                         new AuthApplier(
                                 new AuthStore(backend, new NoTokens(), passwords),
-                                /* isRootRightShown= */ () -> true),
+                                /* showsFullAccessForRoot= */ () -> true),
                         noListeners,
-                        new V2Data(/* deprecation= */ "write-only-drop-data", quiet),
+                        new V2DataGuard(/* deprecation= */ "write-only-drop-data", quiet),
                         backend::consistentIndex),
                 new BackendQuota(/* configuredBytes= */ -1, backend::sizeBytes), // no limit
                 noListeners,

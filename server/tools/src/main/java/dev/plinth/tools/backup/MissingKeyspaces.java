@@ -41,7 +41,10 @@ public final class MissingKeyspaces {
     /** The catalog in a snapshot; null if the file cannot be read. */
     public static @Nullable Catalog catalogOf(Disk disk, Path snapshot) {
         try (Database database =
-                        Database.open(disk, snapshot, StoppedReplicas.DATABASE.withReadOnly(true));
+                        Database.open(
+                                disk,
+                                snapshot,
+                                StoppedReplicas.DATABASE_OPTIONS.withReadOnly(true));
                 ReadTransaction read = database.beginRead()) {
             return StoredCatalog.read(read.root());
         } catch (IOException | DatabaseException _) {
@@ -62,17 +65,17 @@ public final class MissingKeyspaces {
     }
 
     /** The lines that name the keyspaces which are newer than a restored state. */
-    public static List<String> lines(KeyspaceSource.Later later) {
+    public static List<String> describeNewer(KeyspaceSource.NewerKeyspaces newer) {
         List<String> lines = new ArrayList<>();
-        for (String name : later.lost()) {
+        for (String name : newer.lost()) {
             lines.add(
                     "cannot restore keyspace %s: it was created after the main store's backup ends, or undeleted then, so its settings are lost"
                             .formatted(SafeText.of(name)));
         }
-        if (!later.excluded().isEmpty()) {
+        if (!newer.excluded().isEmpty()) {
             lines.add(
                     "Note: these keyspaces are newer than the state that you have chosen, so it leaves them out: "
-                            + later.excluded().stream()
+                            + newer.excluded().stream()
                                     .map(SafeText::of)
                                     .collect(Collectors.joining(", "))
                             + ". Their backups stay, and plinth ctl keyspace create --from reads them");
@@ -88,6 +91,7 @@ public final class MissingKeyspaces {
      *     restored
      * @param lost keyspaces that are newer than the restored catalog, so that their settings are
      *     lost too
+     * @param fromFlags the text that follows {@code --from} in the suggested commands
      */
     public static void requireNone(List<String> missing, List<String> lost, String fromFlags)
             throws ToolFailure {

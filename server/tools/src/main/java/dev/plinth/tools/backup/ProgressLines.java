@@ -6,10 +6,10 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Prints the progress of reading a backup as one line every ten seconds. Unlike a progress bar,
- * this suits a log file, and several replays at once. Not thread-safe.
+ * this also works in a log file, and if several backups are read at once. Not thread-safe.
  */
 public final class ProgressLines {
-    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long LINE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final Console console;
     private final Clock clock;
@@ -24,7 +24,7 @@ public final class ProgressLines {
     }
 
     public void update(long done, long total) {
-        if (clock.monotonicNanos() - lastLineNanos >= PAUSE_NANOS) {
+        if (clock.monotonicNanos() - lastLineNanos >= LINE_INTERVAL_NANOS) {
             lastLineNanos = clock.monotonicNanos();
             console.error(title + ": read " + done + " of " + total + " objects");
         }

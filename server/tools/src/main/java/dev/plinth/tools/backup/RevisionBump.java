@@ -12,7 +12,11 @@ import dev.plinth.walio.io.Disk;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 
-/** Moves a keyspace's revision ahead, so that its clients notice a restore and read again. */
+/**
+ * Raises the revision in a keyspace's database file, and marks the history before it as compacted.
+ * Clients that ask for an older revision then get an error, so they notice the restore and read
+ * again.
+ */
 public final class RevisionBump {
     private RevisionBump() {}
 
@@ -20,13 +24,13 @@ public final class RevisionBump {
      * Raises the revision in a database file by {@code bump}. Returns the new revision, which
      * counts as compacted.
      *
-     * @param seenRevision the highest revision that clients may have seen. If it is above the
-     *     database's revision, the bump is added to it instead
+     * @param seenRevision the highest revision that clients may have seen. The bump is added to
+     *     this or to the database's revision, whichever is higher
      */
     public static long apply(Disk disk, Path database, long seenRevision, long bump) {
-        try (Database opened = Database.open(disk, database, StoppedReplicas.DATABASE)) {
+        try (Database opened = Database.open(disk, database, StoppedReplicas.DATABASE_OPTIONS)) {
             // An empty store is at revision 1.
-            long latest = Math.max(opened.view(RevisionBump::latest), 1);
+            long latest = Math.max(opened.view(RevisionBump::latestRevision), 1);
             long revision = Math.addExact(Math.max(latest, seenRevision), bump);
             byte[] key = RevisionKey.encode(revision, /* sub= */ 0, /* tombstone= */ false);
             // An empty row at the new revision raises the revision, and a scheduled compaction
@@ -42,7 +46,7 @@ public final class RevisionBump {
     }
 
     /** The last revision that a database has reached; 0 if nothing was ever written to it. */
-    public static long latest(Transaction read) {
+    public static long latestRevision(Transaction read) {
         Bucket keys = read.bucket(SchemaBucket.KEY.nameBytes());
         Bucket meta = read.bucket(SchemaBucket.META.nameBytes());
         Cursor cursor = keys == null ? null : keys.cursor();

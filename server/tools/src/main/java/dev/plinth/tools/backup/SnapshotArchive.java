@@ -35,11 +35,11 @@ public final class SnapshotArchive implements AutoCloseable {
     private static final Pattern KEYSPACE =
             Pattern.compile("keyspaces/([-a-z0-9]+)\\.([0-9a-f]{1,16})\\.db");
 
-    /** The snapshot of a keyspace. */
-    public record Saved(String name, long clusterId, ZipEntry entry) {}
+    /** The snapshot of one keyspace in the archive. */
+    public record KeyspaceSnapshot(String name, long clusterId, ZipEntry entry) {}
 
     private final ZipFile zip;
-    private final Map<String, Saved> keyspaces = new LinkedHashMap<>();
+    private final Map<String, KeyspaceSnapshot> keyspaces = new LinkedHashMap<>();
 
     private SnapshotArchive(ZipFile zip) {
         this.zip = zip;
@@ -48,7 +48,8 @@ public final class SnapshotArchive implements AutoCloseable {
             if (parts.matches()) {
                 keyspaces.putIfAbsent(
                         parts.group(1),
-                        new Saved(parts.group(1), MemberIds.parse(parts.group(2)), entry));
+                        new KeyspaceSnapshot(
+                                parts.group(1), MemberIds.parse(parts.group(2)), entry));
             }
         }
     }
@@ -57,7 +58,7 @@ public final class SnapshotArchive implements AutoCloseable {
      * Begins an archive. It is not compressed, because a member must keep each snapshot open until
      * it has been read, and compressing would make that take longer.
      */
-    public static ZipOutputStream writeTo(OutputStream out) {
+    public static ZipOutputStream newOutputStream(OutputStream out) {
         ZipOutputStream zip = new ZipOutputStream(new BufferedOutputStream(out, 1 << 20));
         zip.setLevel(Deflater.NO_COMPRESSION);
         zip.setComment(COMMENT);
@@ -82,8 +83,8 @@ public final class SnapshotArchive implements AutoCloseable {
             return null;
         }
         try (InputStream in = Files.newInputStream(file)) {
-            // ZipFile looks only at the end of a file, so it would also accept a database whose
-            // last value is a zip file.
+            // A zip file begins with "PK". ZipFile looks only at the end of a file, so it would
+            // also accept a database whose last value is a zip file.
             if (in.read() != 'P' || in.read() != 'K') {
                 return null;
             }
@@ -106,12 +107,12 @@ public final class SnapshotArchive implements AutoCloseable {
         return zip.getEntry(MAIN);
     }
 
-    public List<Saved> keyspaces() {
+    public List<KeyspaceSnapshot> keyspaces() {
         return List.copyOf(keyspaces.values());
     }
 
     /** Returns the snapshot of a keyspace; null if the archive has none of this name. */
-    public @Nullable Saved keyspace(String name) {
+    public @Nullable KeyspaceSnapshot keyspace(String name) {
         return keyspaces.get(name);
     }
 

@@ -12,7 +12,7 @@ import java.io.IOException;
  */
 public final class CallFailure extends Exception {
     private static final long serialVersionUID = 1L;
-    private static final String DEADLINE = "context deadline exceeded";
+    private static final String DEADLINE_TEXT = "context deadline exceeded";
 
     private final transient Status status;
 
@@ -32,7 +32,7 @@ public final class CallFailure extends Exception {
     }
 
     /** Creates a failure whose message says more than its status. */
-    public static CallFailure explained(Status status, String message) {
+    public static CallFailure withMessage(Status status, String message) {
         return new CallFailure(message, status);
     }
 
@@ -58,14 +58,14 @@ public final class CallFailure extends Exception {
         return switch (status.getCode()) {
             // If a failed connection is the cause, the description says more than the usual text.
             case DEADLINE_EXCEEDED ->
-                    status.getCause() instanceof IOException ? description : DEADLINE;
+                    status.getCause() instanceof IOException ? description : DEADLINE_TEXT;
             case CANCELLED -> "context canceled";
             default -> GoStatus.text(status);
         };
     }
 
     /** The message for a watch that the server cancelled after it had started. */
-    static String reason(String cancelReason) {
+    static String watchCancelText(String cancelReason) {
         return isKnown(cancelReason)
                 ? cancelReason
                 : GoStatus.text(Code.FAILED_PRECONDITION, cancelReason);

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param probesIdle whether connections without open calls are probed, too
  * @param maxRequestBytes largest request; 0 to leave the limit to the server
  * @param maxReceiveBytes largest message received; 0 for the default of 2^31 - 1
- * @param tls null for plain text, unless an endpoint's scheme asks for it
+ * @param tls the TLS files. If null, the client uses TLS only where an endpoint's scheme asks for
+ *     it
  * @param user name, or empty
  * @param password the user's password; an empty one is never sent
  * @param token a ready-made token, or empty; if it is set, user and password are not used

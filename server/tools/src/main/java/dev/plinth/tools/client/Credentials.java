@@ -17,7 +17,7 @@ public record Credentials(String user, String password) {
      * Splits {@code name:password}. Asks for the password if it is missing.
      *
      * @param passwordFlag the value of the flag for the password. If it is not empty, {@code user}
-     *     is only the name
+     *     is taken as the name and is not split
      */
     public static Credentials of(String user, String passwordFlag, Console console)
             throws IOException {

@@ -1,12 +1,12 @@
 package dev.plinth.tools.client;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.LeaseRenewer;
 import dev.plinth.client.engine.OutgoingHeaders;
 import dev.plinth.client.engine.RetryRules;
 import dev.plinth.client.engine.RpcClient;
+import dev.plinth.client.engine.RpcClientSettings;
 import dev.plinth.client.engine.WatchMultiplexer;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.RouteResolver;
@@ -46,7 +46,7 @@ public final class EtcdClient implements AutoCloseable {
                     /* attemptsMax= */ 100,
                     TimeUnit.MILLISECONDS.toNanos(25),
                     /* jitter= */ 0.1,
-                    /* awaitsStart= */ false);
+                    /* retriesStartingMember= */ false);
 
     private final ClientSettings settings;
     private final RpcClient rpc;
@@ -55,10 +55,10 @@ public final class EtcdClient implements AutoCloseable {
     private final Runnable closeLoops;
 
     /** One multiplexer for the watches that require a leader (true), and one for the others. */
-    private final Map<Boolean, WatchMultiplexer> watches = new ConcurrentHashMap<>();
+    private final Map<Boolean, WatchMultiplexer> multiplexers = new ConcurrentHashMap<>();
 
-    /** One renewer for each value of {@code endsOnRefusal} in {@link #renewals(boolean)}. */
-    private final Map<Boolean, LeaseRenewer> renewals = new ConcurrentHashMap<>();
+    /** One renewer for each value of {@code endsOnRefusal} in {@link #renewer(boolean)}. */
+    private final Map<Boolean, LeaseRenewer> renewers = new ConcurrentHashMap<>();
 
     private volatile String token = "";
 
@@ -76,11 +76,11 @@ public final class EtcdClient implements AutoCloseable {
     public static EtcdClient connect(ClientSettings settings) throws CallFailure {
         // Use Java's selector: loading a native library would take longer than the few calls of a
         // tool.
-        EventLoops own = EventLoops.selector();
+        EventLoops ownLoops = EventLoops.selector();
         try {
-            return connect(settings, own, own::close, /* mayGainServers= */ false);
+            return connect(settings, ownLoops, ownLoops::close, /* mayGainServers= */ false);
         } catch (CallFailure e) {
-            own.close();
+            ownLoops.close();
             throw e;
         }
     }
@@ -96,9 +96,9 @@ public final class EtcdClient implements AutoCloseable {
 
     /**
      * Creates a client on shared event loops that spreads its calls over all servers, including
-     * those that it gets later through {@link #follow}.
+     * those that it gets later through {@link #updateServers}.
      */
-    public static EtcdClient spreading(ClientSettings settings, EventLoops shared)
+    public static EtcdClient connectLoadBalanced(ClientSettings settings, EventLoops shared)
             throws CallFailure {
         return connect(settings, shared, () -> {}, /* mayGainServers= */ true);
     }
@@ -106,8 +106,7 @@ public final class EtcdClient implements AutoCloseable {
     private static EtcdClient connect(
             ClientSettings settings, EventLoops loops, Runnable closeLoops, boolean mayGainServers)
             throws CallFailure {
-        return loggedIn(
-                new EtcdClient(settings, open(settings, loops, mayGainServers), closeLoops));
+        return logIn(new EtcdClient(settings, open(settings, loops, mayGainServers), closeLoops));
     }
 
     /**
@@ -115,25 +114,25 @@ public final class EtcdClient implements AutoCloseable {
      * The client makes its calls with {@link DirectCalls}, which starts faster, and starts gRPC
      * only if it has to.
      */
-    public static EtcdClient brief(ClientSettings settings) throws CallFailure {
-        EngineSettings engine;
+    public static EtcdClient connectForFewCalls(ClientSettings settings) throws CallFailure {
+        RpcClientSettings rpcSettings;
         try {
-            engine = engineSettings(settings, /* mayGainServers= */ false);
+            rpcSettings = rpcClientSettings(settings, /* mayGainServers= */ false);
         } catch (IllegalArgumentException e) {
-            throw CallFailure.local(TlsFlags.text(e));
+            throw CallFailure.local(TlsFlags.errorText(e));
         }
         RandomGenerator random = new Random();
-        DirectCalls direct = DirectCalls.of(engine, random);
+        DirectCalls direct = DirectCalls.of(rpcSettings, random);
         if (direct == null) {
             return connect(settings);
         }
         RpcClient rpc =
                 RpcClient.startingWith(
-                        direct, engine, (status, _) -> CallFailure.of(status), random);
-        return loggedIn(new EtcdClient(settings, rpc, () -> {}));
+                        direct, rpcSettings, (status, _) -> CallFailure.of(status), random);
+        return logIn(new EtcdClient(settings, rpc, () -> {}));
     }
 
-    private static EtcdClient loggedIn(EtcdClient client) throws CallFailure {
+    private static EtcdClient logIn(EtcdClient client) throws CallFailure {
         try {
             client.token = await(client.rpc.token());
             return client;
@@ -147,17 +146,17 @@ public final class EtcdClient implements AutoCloseable {
             throws CallFailure {
         try {
             return RpcClient.open(
-                    engineSettings(settings, mayGainServers),
+                    rpcClientSettings(settings, mayGainServers),
                     (status, _) -> CallFailure.of(status),
                     RandomGenerator.getDefault(),
                     loops);
         } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
-            throw CallFailure.local(TlsFlags.text(e));
+            throw CallFailure.local(TlsFlags.errorText(e));
         }
     }
 
-    private static EngineSettings engineSettings(ClientSettings settings, boolean mayGainServers)
-            throws CallFailure {
+    private static RpcClientSettings rpcClientSettings(
+            ClientSettings settings, boolean mayGainServers) throws CallFailure {
         List<Endpoint> endpoints =
                 settings.endpoints().stream()
                         .map(text -> Endpoint.of(text, settings.tls() != null))
@@ -169,11 +168,11 @@ public final class EtcdClient implements AutoCloseable {
                 settings.token().isEmpty()
                         && !settings.user().isEmpty()
                         && !settings.password().isEmpty();
-        return new EngineSettings(
+        return new RpcClientSettings(
                 endpoints,
                 RouteResolver.of(System.getenv()),
                 settings.tls(),
-                logsIn ? new EngineSettings.User(settings.user(), settings.password()) : null,
+                logsIn ? new RpcClientSettings.User(settings.user(), settings.password()) : null,
                 /* token= */ null, // headers() sends a token that the flags name
                 Duration.ofNanos(settings.dialTimeoutNanos()),
                 Duration.ofNanos(settings.keepAliveTimeNanos()),
@@ -185,7 +184,7 @@ public final class EtcdClient implements AutoCloseable {
                 /* spreadsCalls= */ mayGainServers || endpoints.size() > 1,
                 /* checksHealth= */ false,
                 // Without an executor for callbacks, they run on the connection's thread.
-                /* callbacks= */ null,
+                /* callbackExecutor= */ null,
                 // The executor for work that may block is the calling thread.
                 Runnable::run);
     }
@@ -209,8 +208,8 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     /** Uses the servers that the cluster reports, as far as this client can connect to them. */
-    public void follow(List<Endpoint> reported) {
-        rpc.follow(reported);
+    public void updateServers(List<Endpoint> reported) {
+        rpc.useReportedEndpoints(reported);
     }
 
     public ClientSettings settings() {
@@ -274,7 +273,7 @@ public final class EtcdClient implements AutoCloseable {
 
     /** Receives the responses of a stream. */
     @FunctionalInterface
-    public interface Reader<A, X extends Exception> {
+    public interface ResponseConsumer<A, X extends Exception> {
         void read(A response) throws X;
     }
 
@@ -283,13 +282,12 @@ public final class EtcdClient implements AutoCloseable {
             MethodDescriptor<Q, A> method,
             Q request,
             @Nullable Deadline deadline,
-            Reader<A, X> reader)
+            ResponseConsumer<A, X> reader)
             throws CallFailure, X {
         CallOptions options = CallOptions.DEFAULT.withWaitForReady().withDeadline(deadline);
-        Channel channelWithToken = direct();
+        Channel channel = channelWithToken();
         BlockingClientCall<Q, A> call =
-                ClientCalls.blockingV2ServerStreamingCall(
-                        channelWithToken, method, options, request);
+                ClientCalls.blockingV2ServerStreamingCall(channel, method, options, request);
         try {
             for (A response = call.read(); response != null; response = call.read()) {
                 reader.read(response);
@@ -308,13 +306,13 @@ public final class EtcdClient implements AutoCloseable {
      * A channel to the servers whose calls carry the token that this client has now. When the token
      * expires, get another channel.
      */
-    public Channel direct() {
-        return rpc.identified(headers(/* requiresLeader= */ false), token);
+    public Channel channelWithToken() {
+        return rpc.channelWithHeaders(headers(/* requiresLeader= */ false), token);
     }
 
     /** Returns the multiplexer whose watches share a stream. */
-    WatchMultiplexer watches(boolean requiresLeader) {
-        return watches.computeIfAbsent(
+    WatchMultiplexer multiplexer(boolean requiresLeader) {
+        return multiplexers.computeIfAbsent(
                 requiresLeader,
                 _ ->
                         new WatchMultiplexer(
@@ -330,8 +328,8 @@ public final class EtcdClient implements AutoCloseable {
      * @param endsOnRefusal whether a lease counts as lost as soon as a server rejects a renewal. If
      *     not, the renewer retries until the lease has expired
      */
-    LeaseRenewer renewals(boolean endsOnRefusal) {
-        return renewals.computeIfAbsent(
+    LeaseRenewer renewer(boolean endsOnRefusal) {
+        return renewers.computeIfAbsent(
                 endsOnRefusal,
                 _ ->
                         new LeaseRenewer(
@@ -343,7 +341,7 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     /** Time limit for the first renewal of a lease, as in etcd's own client. */
-    long firstRenewalNanos() {
+    long firstRenewalTimeoutNanos() {
         return settings.dialTimeoutNanos() + TimeUnit.SECONDS.toNanos(1);
     }
 
@@ -353,15 +351,15 @@ public final class EtcdClient implements AutoCloseable {
                 || status.getCode() == Status.Code.INTERNAL;
     }
 
-    /** Asks the server up to which revision it has sent all changes to the watches. */
+    /** Asks the server for progress notifications on all watch streams. */
     public void requestProgress() {
-        watches.values().forEach(WatchMultiplexer::requestProgress);
+        multiplexers.values().forEach(WatchMultiplexer::requestProgress);
     }
 
     @Override
     public void close() {
-        watches.values().forEach(each -> each.close(CallFailure.of(Status.CANCELLED)));
-        renewals.values().forEach(LeaseRenewer::close);
+        multiplexers.values().forEach(each -> each.close(CallFailure.of(Status.CANCELLED)));
+        renewers.values().forEach(LeaseRenewer::close);
         rpc.close();
         closeLoops.run();
     }

@@ -20,36 +20,38 @@ public final class KeepAliveResponses implements AutoCloseable {
      * The outcome of one renewal.
      *
      * @param response the server's response; null if the lease was lost
-     * @param end why the lease was lost; OK if it was not
+     * @param lossReason why the lease was lost; OK if it was not
      */
-    private record Response(@Nullable LeaseKeepAliveResponse response, Status end) {}
+    private record Renewal(@Nullable LeaseKeepAliveResponse response, Status lossReason) {}
 
     private final LeaseRenewer renewer;
     private final long lease;
-    private final BlockingQueue<Response> responses = new LinkedBlockingQueue<>();
+    private final BlockingQueue<Renewal> renewals = new LinkedBlockingQueue<>();
     private final LeaseListener listener =
             new LeaseListener() {
                 @Override
                 public void renewed(LeaseKeepAliveResponse response) {
-                    responses.add(new Response(response, Status.OK));
+                    renewals.add(new Renewal(response, Status.OK));
                 }
 
                 @Override
                 public void lost(Status why) {
-                    responses.add(new Response(null, why));
+                    renewals.add(new Renewal(null, why));
                 }
             };
 
     private KeepAliveResponses(LeaseRenewer renewer, long lease, long firstResponseLimitNanos) {
         this.renewer = renewer;
         this.lease = lease;
-        renewer.join(lease, firstResponseLimitNanos, listener);
+        renewer.startRenewing(lease, firstResponseLimitNanos, listener);
     }
 
     /** Starts renewing now. */
     public static KeepAliveResponses start(EtcdClient client, long lease) {
         return new KeepAliveResponses(
-                client.renewals(/* endsOnRefusal= */ false), lease, client.firstRenewalNanos());
+                client.renewer(/* endsOnRefusal= */ false),
+                lease,
+                client.firstRenewalTimeoutNanos());
     }
 
     /**
@@ -57,14 +59,14 @@ public final class KeepAliveResponses implements AutoCloseable {
      *
      * @throws CallFailure if the lease does not exist or the server rejects the renewal
      */
-    public static LeaseKeepAliveResponse once(EtcdClient client, long lease)
+    public static LeaseKeepAliveResponse renewOnce(EtcdClient client, long lease)
             throws CallFailure, InterruptedException {
-        try (KeepAliveResponses renewal =
+        try (KeepAliveResponses keepAlive =
                 new KeepAliveResponses(
-                        client.renewals(/* endsOnRefusal= */ true), lease, NO_LIMIT_NANOS)) {
-            Response first = renewal.responses.take();
+                        client.renewer(/* endsOnRefusal= */ true), lease, NO_LIMIT_NANOS)) {
+            Renewal first = keepAlive.renewals.take();
             if (first.response() == null) {
-                throw CallFailure.of(first.end());
+                throw CallFailure.of(first.lossReason());
             }
             return first.response();
         }
@@ -72,11 +74,11 @@ public final class KeepAliveResponses implements AutoCloseable {
 
     /** Waits for the next response. Returns null if the lease was lost. */
     public @Nullable LeaseKeepAliveResponse next() throws InterruptedException {
-        return responses.take().response();
+        return renewals.take().response();
     }
 
     @Override
     public void close() {
-        renewer.leave(lease, listener);
+        renewer.stopRenewing(lease, listener);
     }
 }

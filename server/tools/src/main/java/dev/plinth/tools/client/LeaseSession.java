@@ -26,8 +26,8 @@ public final class LeaseSession implements AutoCloseable {
         LeaseGrantRequest request = LeaseGrantRequest.newBuilder().setTTL(ttl).build();
         long lease =
                 client.call(LeaseGrpc.getLeaseGrantMethod(), request, /* deadline= */ null).getID();
-        LeaseSession session = new LeaseSession(client.renewals(/* endsOnRefusal= */ false), lease);
-        session.renewer.join(lease, client.firstRenewalNanos(), session.listener);
+        LeaseSession session = new LeaseSession(client.renewer(/* endsOnRefusal= */ false), lease);
+        session.renewer.startRenewing(lease, client.firstRenewalTimeoutNanos(), session.listener);
         return session;
     }
 
@@ -43,6 +43,6 @@ public final class LeaseSession implements AutoCloseable {
     /** Stops renewing the lease, which expires after its time to live. */
     @Override
     public void close() {
-        renewer.leave(lease, listener);
+        renewer.stopRenewing(lease, listener);
     }
 }

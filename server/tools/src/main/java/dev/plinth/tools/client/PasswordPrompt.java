@@ -11,8 +11,9 @@ public final class PasswordPrompt {
 
     /** Prints the question and reads a line. Returns an empty text at the end of the input. */
     public static String ask(Console console, String question) throws IOException {
-        // Switch the echo off before the question appears, so that it does not show what is typed
-        // early. set() returns whether the echo was on, and so needs restoring.
+        // Switch the echo off before the question appears, so that the terminal never shows a
+        // quickly typed answer. set() returns whether the echo was on; only then must it be
+        // restored.
         if (!console.isInputTerminal() || !TerminalEcho.set(/* isOn= */ false)) {
             return read(console, question);
         }

@@ -15,18 +15,20 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.UnaryOperator;
 
 /**
- * Connects a {@link ContenderQueue}, the queue of clients that wait for a lock or for leadership,
- * to a cluster, for {@code ctl lock} and {@code ctl elect}. It reads, changes and watches the keys
- * of the lock or the election.
+ * Reads, changes and watches the keys of a lock or an election, for {@code ctl lock} and {@code ctl
+ * elect}. It is the store behind a {@link ContenderQueue}, the queue of clients that wait for the
+ * lock or for leadership.
  */
 public final class QueueStore extends WatchingStore<CallFailure> {
     private final EtcdClient client;
-    private final UnaryOperator<String> onLoss;
+    private final UnaryOperator<String> watchErrorText;
 
-    /** {@code onLoss} converts the server's reason for ending a watch into an error message. */
-    public QueueStore(EtcdClient client, UnaryOperator<String> onLoss) {
+    /**
+     * {@code watchErrorText} converts the server's reason for ending a watch into an error message.
+     */
+    public QueueStore(EtcdClient client, UnaryOperator<String> watchErrorText) {
         this.client = client;
-        this.onLoss = onLoss;
+        this.watchErrorText = watchErrorText;
     }
 
     public static ContenderQueue<CallFailure> queue(EtcdClient client, ByteString name) {
@@ -59,7 +61,7 @@ public final class QueueStore extends WatchingStore<CallFailure> {
                 return switch (updates.take()) {
                     case WatchUpdate.Received received -> received.response();
                     case WatchUpdate.Ended ended ->
-                            throw CallFailure.local(onLoss.apply(ended.reason()));
+                            throw CallFailure.local(watchErrorText.apply(ended.reason()));
                 };
             }
 

@@ -7,7 +7,10 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** Creates TLS settings from the flags for files, and error messages for invalid files. */
+/**
+ * Creates TLS settings from the flags that name certificate, key and CA files. It also formats the
+ * errors for unusable files.
+ */
 public final class TlsFlags {
     private TlsFlags() {}
 
@@ -30,9 +33,9 @@ public final class TlsFlags {
      * Returns the message for a file that cannot be used. Errors of the file system get the wording
      * that Go gives them.
      */
-    public static String text(Exception refusal) {
-        return refusal instanceof FileSystemException unreadable && unreadable.getFile() != null
-                ? FileErrors.text("open", Path.of(unreadable.getFile()), (IOException) refusal)
-                : String.valueOf(refusal.getMessage());
+    public static String errorText(Exception failure) {
+        return failure instanceof FileSystemException unreadable && unreadable.getFile() != null
+                ? FileErrors.text("open", Path.of(unreadable.getFile()), (IOException) failure)
+                : String.valueOf(failure.getMessage());
     }
 }

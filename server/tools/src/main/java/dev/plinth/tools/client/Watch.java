@@ -11,16 +11,16 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * A watch that passes on the server's responses, as etcdctl prints them. It does not limit how many
- * updates wait for a slow reader.
+ * A watch that passes a consumer those responses of the server that etcdctl would print. It does
+ * not limit how many updates wait for a slow reader.
  */
 public final class Watch implements AutoCloseable {
     private final WatchMultiplexer multiplexer;
-    private final ResumableWatch watching;
+    private final ResumableWatch resumableWatch;
 
-    private Watch(WatchMultiplexer multiplexer, ResumableWatch watching) {
+    private Watch(WatchMultiplexer multiplexer, ResumableWatch resumableWatch) {
         this.multiplexer = multiplexer;
-        this.watching = watching;
+        this.resumableWatch = resumableWatch;
     }
 
     /**
@@ -35,20 +35,20 @@ public final class Watch implements AutoCloseable {
             WatchCreateRequest request,
             boolean requiresLeader,
             Consumer<WatchUpdate> consumer) {
-        WatchMultiplexer multiplexer = client.watches(requiresLeader);
-        return new Watch(multiplexer, multiplexer.watch(request, new Updates(consumer)));
+        WatchMultiplexer multiplexer = client.multiplexer(requiresLeader);
+        return new Watch(multiplexer, multiplexer.watch(request, new ForwardingListener(consumer)));
     }
 
     @Override
     public void close() {
-        multiplexer.cancel(watching);
+        multiplexer.cancel(resumableWatch);
     }
 
     /**
      * Passes the multiplexer's callbacks on to the consumer. It never pauses the watch, so {@code
      * changed} and {@code hasRoom} always return true.
      */
-    private record Updates(Consumer<WatchUpdate> consumer) implements WatchListener {
+    private record ForwardingListener(Consumer<WatchUpdate> consumer) implements WatchListener {
         @Override
         public void created(WatchResponse response) {
             // etcdctl prints nothing for this.
@@ -104,7 +104,9 @@ public final class Watch implements AutoCloseable {
                 return EtcdError.COMPACTED.text();
             }
             // Like etcd's client, blame the start revision if there is no reason.
-            return reason.isEmpty() ? EtcdError.FUTURE_REVISION.text() : CallFailure.reason(reason);
+            return reason.isEmpty()
+                    ? EtcdError.FUTURE_REVISION.text()
+                    : CallFailure.watchCancelText(reason);
         }
     }
 }

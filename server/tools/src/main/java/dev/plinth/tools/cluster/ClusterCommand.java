@@ -10,7 +10,7 @@ import dev.plinth.cli.HelpCommand;
 import dev.plinth.cli.IoAction;
 import dev.plinth.cli.ManualCommand;
 import dev.plinth.cli.ParsedFlags;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ public final class ClusterCommand {
     /** Runs the command. The exit code is 0, 1 for an error, or 2 for incorrect usage. */
     public static void main(String[] words) {
         ClusterCommand cluster = new ClusterCommand(Console.ofProcess(), System.getenv());
-        System.exit(cluster.run(ProcessWords.of(words)));
+        System.exit(cluster.run(RawProcessInput.arguments(words)));
     }
 
     private int run(List<String> words) {
@@ -53,9 +53,9 @@ public final class ClusterCommand {
                         .plinthVersion();
         // This parent is never run. It puts "plinth" before the command in usage lines, and its
         // subcommands inherit its rules: no abbreviations, and exit code 2 for wrong usage.
-        new Command("plinth", "").exactNames().strict().add(root);
+        new Command("plinth", "").requireFullNamesInTool().strict().add(root);
         root.add(
-                up(),
+                upCommand(),
                 new Command("status", "Shows the members")
                         .plinthVersion()
                         .describe(
@@ -64,18 +64,20 @@ public final class ClusterCommand {
                                 """)
                         .flags(FOLDER)
                         .arguments(ArgumentCount.exactly(0))
-                        .does(reporting(flags -> print(LocalCluster.open(folder(flags))))),
+                        .does(
+                                reportingIoErrors(flags ->
+                                        printAndRequireHealthy(LocalCluster.open(folder(flags))))),
                 new Command("down", "Stops the members and keeps their data")
                         .plinthVersion()
                         .flags(FOLDER)
                         .arguments(ArgumentCount.exactly(0))
-                        .does(reporting(this::stop)),
+                        .does(reportingIoErrors(this::stop)),
                 new ManualCommand(root, console).command(),
                 new HelpCommand(root, console).command());
         return root;
     }
 
-    private Command up() {
+    private Command upCommand() {
         return new Command("up N", "Starts the members and shows them")
                 .plinthVersion()
                 .describe(
@@ -97,12 +99,12 @@ public final class ClusterCommand {
                                 "Client port of the first member. The next port is for peers. The ports of"
                                         + " each further member are ten higher"))
                 .arguments(ArgumentCount.atLeast(1))
-                .does(reporting(this::start));
+                .does(reportingIoErrors(this::start));
     }
 
     /** Wraps an action, so that an I/O error is printed and ends the command with exit code 1. */
-    private Command.Action reporting(IoAction action) {
-        return IoAction.reporting("plinth cluster", ToolFailure.ERROR, console, action);
+    private Command.Action reportingIoErrors(IoAction action) {
+        return IoAction.withErrorReporting("plinth cluster", ToolFailure.ERROR, console, action);
     }
 
     private static Path folder(ParsedFlags flags) {
@@ -131,12 +133,12 @@ public final class ClusterCommand {
         }
         LocalCluster cluster = LocalCluster.openOrCreate(folder(flags), count, port);
         cluster.up(launcher, words.subList(1, words.size()));
-        print(cluster);
+        printAndRequireHealthy(cluster);
     }
 
     /** Prints the state of the members. Fails unless all run and agree on the leader. */
-    private void print(LocalCluster cluster) throws ToolFailure {
-        if (!cluster.print(console)) {
+    private void printAndRequireHealthy(LocalCluster cluster) throws ToolFailure {
+        if (!cluster.printAndCheckStatus(console)) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
     }

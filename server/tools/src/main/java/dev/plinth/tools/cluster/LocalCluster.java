@@ -36,11 +36,11 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
     private static final int SMALL_FILE_BYTES = 32;
 
     /** The time limit for the start of all members. It is long, because the machine may be busy. */
-    private static final Duration START_LIMIT = Duration.ofMinutes(3);
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
 
-    private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
-    private static final int RESPONSE_SECONDS = 2;
-    private static final int LOG_LINES = 3;
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+    private static final int STATUS_TIMEOUT_SECONDS = 2;
+    private static final int LOG_LINES_IN_ERROR = 3;
 
     /**
      * Returns the text of a file without surrounding white space; empty if the file is missing or
@@ -117,23 +117,23 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
     /**
      * Starts all members that are not running, and waits until all serve clients.
      *
-     * @throws IOException with the end of the log of a member that does not start
+     * @throws IOException if a member does not start. The message has the last lines of its log
      */
     void up(String launcher, List<String> flags) throws IOException, InterruptedException {
         for (MemberProcess member : members) {
-            if (!member.runs()) {
+            if (!member.isRunning()) {
                 // Leave out the warm-up: the members share the cores, and each would compile for
                 // half a minute.
                 member.start(List.of(launcher, "server", "--warm-up=false"), members, flags);
                 Files.writeString(pidFile(member), Long.toString(member.pid()));
             }
         }
-        MemberProcess.awaitAll(members, LocalCluster::serves, START_LIMIT, LOG_LINES);
+        MemberProcess.awaitAll(members, LocalCluster::serves, START_TIMEOUT, LOG_LINES_IN_ERROR);
     }
 
     private static boolean serves(MemberProcess member) {
         try {
-            return member.status(2 * RESPONSE_SECONDS).hasHeader();
+            return member.status(2 * STATUS_TIMEOUT_SECONDS).hasHeader();
         } catch (StatusRuntimeException _) {
             return false;
         }
@@ -141,16 +141,16 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
 
     /** Stops the members. Returns how many were running. */
     int down() throws IOException {
-        List<MemberProcess> running = members.stream().filter(MemberProcess::runs).toList();
+        List<MemberProcess> running = members.stream().filter(MemberProcess::isRunning).toList();
         for (MemberProcess member : running) {
-            member.stop(STOP_LIMIT);
+            member.stop(STOP_TIMEOUT);
             Files.deleteIfExists(pidFile(member));
         }
         return running.size();
     }
 
     /** Prints the state of each member. Returns whether all are running and agree on the leader. */
-    boolean print(Console console) {
+    boolean printAndCheckStatus(Console console) {
         // The leader that each member reports; 0 if it has none or does not respond.
         List<Long> leaders = new ArrayList<>();
         console.println(
@@ -165,18 +165,18 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
                                 "INDEX",
                                 "REVISION"));
         for (MemberProcess member : members) {
-            String pid = member.runs() ? Long.toString(member.pid()) : "-";
+            String pid = member.isRunning() ? Long.toString(member.pid()) : "-";
             String firstColumns =
                     "%-6s %-8s %-18s %-24s "
                             .formatted(
                                     member.memberName(), pid, member.endpoint(), member.peerUrl());
-            if (!member.runs()) {
+            if (!member.isRunning()) {
                 console.println(firstColumns + "stopped");
                 leaders.add(0L);
                 continue;
             }
             try {
-                StatusResponse status = member.status(RESPONSE_SECONDS);
+                StatusResponse status = member.status(STATUS_TIMEOUT_SECONDS);
                 boolean isLeader = status.getLeader() == status.getHeader().getMemberId();
                 leaders.add(status.getLeader());
                 String state =

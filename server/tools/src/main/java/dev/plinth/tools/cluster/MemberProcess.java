@@ -43,11 +43,11 @@ public class MemberProcess {
     private static final long ZOMBIE_POLL_MILLIS = 100;
 
     private static final int LOG_TAIL_BYTES = 64 << 10;
-    private static final int METRICS_LIMIT_MILLIS = 30_000;
+    private static final int METRICS_TIMEOUT_MILLIS = 30_000;
     private static final Pattern METRIC =
             Pattern.compile("(?m)^(\\w+)(?:\\{.*})? (\\d+(?:\\.\\d+)?(?:[eE][-+]?\\d+)?)$");
 
-    private final Path log;
+    private final Path logFile;
     private final int clientPort;
     private volatile String memberName;
     private volatile Path dataDir;
@@ -66,13 +66,13 @@ public class MemberProcess {
     /**
      * Creates a member that does not run yet.
      *
-     * @param log gets the output of one run after another
+     * @param logFile the file to which each run appends its output
      * @param clientPort the port for clients. The port after it is for peers
      */
-    public MemberProcess(String memberName, Path dataDir, Path log, int clientPort) {
+    public MemberProcess(String memberName, Path dataDir, Path logFile, int clientPort) {
         this.memberName = memberName;
         this.dataDir = dataDir;
-        this.log = log;
+        this.logFile = logFile;
         this.clientPort = clientPort;
     }
 
@@ -84,8 +84,9 @@ public class MemberProcess {
         return dataDir;
     }
 
-    protected final Path log() {
-        return log;
+    /** The log of all processes that have run this member. */
+    public final Path logFile() {
+        return logFile;
     }
 
     /**
@@ -127,7 +128,7 @@ public class MemberProcess {
     public final void start(
             List<String> program, List<? extends MemberProcess> cluster, List<String> flags)
             throws IOException {
-        String initial =
+        String initialCluster =
                 cluster.stream()
                         .map(each -> each.memberName() + "=" + each.peerUrl())
                         .collect(Collectors.joining(","));
@@ -140,7 +141,7 @@ public class MemberProcess {
                         "--advertise-client-urls=" + url(clientPort),
                         "--listen-peer-urls=" + url(clientPort + 1),
                         "--initial-advertise-peer-urls=" + peerUrl(),
-                        "--initial-cluster=" + initial));
+                        "--initial-cluster=" + initialCluster));
         words.addAll(flags);
         command = words;
         startAgain();
@@ -148,25 +149,24 @@ public class MemberProcess {
 
     /** Runs the command of the last {@link #start} again, and does not wait for it. */
     public void startAgain() throws IOException {
-        continueWith(launch(nextProcess()));
+        setProcess(launch(prepareNextProcess()));
     }
 
     /**
      * Prepares the command of the last {@link #start} with more flags. From now on, {@link
      * #hasLogged} ignores what is in the log so far.
      */
-    protected final ProcessBuilder nextProcess(String... moreFlags) {
-        logStart = log.toFile().length();
+    protected final ProcessBuilder prepareNextProcess(String... moreFlags) {
+        logStart = logFile.toFile().length();
         List<String> words = new ArrayList<>(command);
         words.addAll(List.of(moreFlags));
         return new ProcessBuilder(words)
                 .redirectInput(new File("/dev/null"))
-                .redirectOutput(Redirect.appendTo(log.toFile()))
+                .redirectOutput(Redirect.appendTo(logFile.toFile()))
                 .redirectErrorStream(true);
     }
 
-    /** Makes {@code next} the member's process. */
-    protected final void continueWith(Process next) {
+    protected final void setProcess(Process next) {
         process = next.toHandle();
     }
 
@@ -176,8 +176,8 @@ public class MemberProcess {
     }
 
     /**
-     * Takes over the process that an earlier command started. Its id may have been reused, so it
-     * only counts if its command line has this member's data directory.
+     * Attaches to a process that an earlier command started. The PID may have been reused, so this
+     * does nothing unless the process's command line has this member's data directory.
      */
     final void adopt(long pid) {
         try {
@@ -197,7 +197,8 @@ public class MemberProcess {
      * Waits until all members are ready. Fails as soon as one exits, because the others may need it
      * for a majority.
      *
-     * @throws IOException with the last {@code logLines} of a member that exits or takes too long
+     * @throws IOException if a member exits or takes too long; the message has the last {@code
+     *     logLines} lines of its log
      */
     public static <M extends MemberProcess> void awaitAll(
             List<M> members, Probe<M> probe, Duration limit, int logLines)
@@ -206,12 +207,12 @@ public class MemberProcess {
         for (M awaited : members) {
             while (!probe.isReady(awaited)) {
                 for (M each : members) {
-                    if (!each.runs()) {
+                    if (!each.isRunning()) {
                         throw new IOException(
                                 "%s has exited; its log %s ends with:%n%s"
                                         .formatted(
                                                 each.memberName(),
-                                                each.log(),
+                                                each.logFile(),
                                                 each.endOfLog(logLines)));
                     }
                 }
@@ -229,7 +230,7 @@ public class MemberProcess {
         }
     }
 
-    public boolean runs() {
+    public boolean isRunning() {
         ProcessHandle last = process;
         return last != null && last.isAlive();
     }
@@ -329,7 +330,8 @@ public class MemberProcess {
      * @throws StatusRuntimeException if it does not respond
      */
     public final StatusResponse status(int waitSeconds) {
-        ManagedChannel channel = secure(NettyChannelBuilder.forTarget(endpoint())).build();
+        ManagedChannel channel =
+                configureSecurity(NettyChannelBuilder.forTarget(endpoint())).build();
         try {
             return MaintenanceGrpc.newBlockingStub(channel)
                     .withWaitForReady()
@@ -344,7 +346,7 @@ public class MemberProcess {
      * Configures the channel of {@link #status}. It uses plain text, unless a subclass overrides
      * this to use TLS.
      */
-    protected NettyChannelBuilder secure(NettyChannelBuilder channel) {
+    protected NettyChannelBuilder configureSecurity(NettyChannelBuilder channel) {
         return channel.usePlaintext();
     }
 
@@ -359,8 +361,8 @@ public class MemberProcess {
                 URI.create("http://" + host() + ":" + metricsPort() + "/metrics")
                         .toURL()
                         .openConnection();
-        page.setConnectTimeout(METRICS_LIMIT_MILLIS);
-        page.setReadTimeout(METRICS_LIMIT_MILLIS);
+        page.setConnectTimeout(METRICS_TIMEOUT_MILLIS);
+        page.setReadTimeout(METRICS_TIMEOUT_MILLIS);
         Map<String, Double> values = new HashMap<>();
         try (InputStream body = page.getInputStream()) {
             Matcher line = METRIC.matcher(new String(body.readAllBytes(), StandardCharsets.UTF_8));
@@ -376,14 +378,15 @@ public class MemberProcess {
         return logFrom(logStart).contains(text);
     }
 
-    public final String endOfLog(int count) {
+    public final String endOfLog(int lineCount) {
         List<String> lines =
-                logFrom(Math.max(0, log.toFile().length() - LOG_TAIL_BYTES)).lines().toList();
-        return String.join("\n", lines.subList(Math.max(0, lines.size() - count), lines.size()));
+                logFrom(Math.max(0, logFile.toFile().length() - LOG_TAIL_BYTES)).lines().toList();
+        return String.join(
+                "\n", lines.subList(Math.max(0, lines.size() - lineCount), lines.size()));
     }
 
     private String logFrom(long offset) {
-        try (InputStream in = Files.newInputStream(log)) {
+        try (InputStream in = Files.newInputStream(logFile)) {
             in.skipNBytes(offset);
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {

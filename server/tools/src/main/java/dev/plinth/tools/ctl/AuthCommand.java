@@ -25,14 +25,14 @@ record AuthCommand(CtlContext context) {
                         new Command("status", "Returns authentication status").does(this::status));
     }
 
-    private static void requireNoWords(ParsedFlags flags) throws ToolFailure {
+    private static void requireNoArguments(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments(
                 "auth " + flags.command().name() + " command does not accept any arguments");
     }
 
     private void enable(ParsedFlags flags) throws ToolFailure {
-        requireNoWords(flags);
-        context.connected(
+        requireNoArguments(flags);
+        context.runUnary(
                 flags,
                 session -> {
                     try {
@@ -63,8 +63,8 @@ record AuthCommand(CtlContext context) {
     }
 
     private void disable(ParsedFlags flags) throws ToolFailure {
-        requireNoWords(flags);
-        context.connected(
+        requireNoArguments(flags);
+        context.runUnary(
                 flags,
                 session -> {
                     session.call(
@@ -75,8 +75,8 @@ record AuthCommand(CtlContext context) {
     }
 
     private void status(ParsedFlags flags) throws ToolFailure {
-        requireNoWords(flags);
-        context.call(
+        requireNoArguments(flags);
+        context.callAndPrint(
                 flags,
                 AuthGrpc.getAuthStatusMethod(),
                 AuthStatusRequest.getDefaultInstance(),

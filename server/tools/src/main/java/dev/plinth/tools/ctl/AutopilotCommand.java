@@ -31,9 +31,8 @@ record AutopilotCommand(CtlContext context) implements Command.Action {
     }
 
     private Command subcommand(String name, String shortText) {
-        // CHOICE is the flag --keyspace.
         return new Command(name, shortText)
-                .flags(KeyspaceCommand.CHOICE)
+                .flags(KeyspaceCommand.KEYSPACE_FLAG)
                 .arguments(ArgumentCount.exactly(0))
                 .does(this);
     }

@@ -2,7 +2,7 @@ package dev.plinth.tools.ctl;
 
 import dev.plinth.cli.Console;
 import dev.plinth.cli.GoText;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.cli.UserVariables;
 import dev.plinth.text.RawText;
 import dev.plinth.walio.io.ChildProgram;
@@ -20,10 +20,11 @@ import java.util.function.Consumer;
 
 /**
  * Runs the user's program for {@code ctl lock} and {@code ctl watch}. As with etcdctl, the program
- * gets no input and inherits this process's output streams. Because nothing has to be copied, the
- * command ends exactly when the program does: not earlier if the reader of the output has gone, and
- * not later if a daemon keeps the streams open. If the command runs inside another Java program,
- * the output is copied to the command's console instead.
+ * gets no input and inherits this process's output streams. So the command ends exactly when the
+ * program does, even if the reader of the output has gone or a daemon keeps the streams open.
+ *
+ * <p>If the command runs inside another Java program, the output is copied to the command's console
+ * instead.
  */
 final class ChildProcess {
     private static final int BUFFER_BYTES = 8192;
@@ -34,7 +35,7 @@ final class ChildProcess {
      * @param exitCode its exit code; 0 if a signal ended it
      * @param signal the signal's number; 0 if there was none
      */
-    record End(int exitCode, int signal) {
+    record ExitStatus(int exitCode, int signal) {
         boolean isSuccess() {
             return exitCode == 0 && signal == 0;
         }
@@ -43,7 +44,7 @@ final class ChildProcess {
             return signal != 0;
         }
 
-        /** The text that etcdctl, a Go program, prints for this end. */
+        /** The text that etcdctl, a Go program, prints for this status. */
         String text() {
             return isSignalled() ? "signal: " + signalName(signal) : "exit status " + exitCode;
         }
@@ -64,22 +65,22 @@ final class ChildProcess {
         }
     }
 
-    private final List<String> words;
+    private final List<String> commandLine;
     private final Map<String, String> variables;
 
     /**
      * Prepares to run a program.
      *
-     * @param words the program and its arguments
+     * @param commandLine the program and its arguments
      * @param variables added to the inherited environment
      */
-    ChildProcess(List<String> words, Map<String, String> variables) {
-        this.words = List.copyOf(words);
+    ChildProcess(List<String> commandLine, Map<String, String> variables) {
+        this.commandLine = List.copyOf(commandLine);
         this.variables = Map.copyOf(variables);
     }
 
     private Map<String, String> environment() {
-        Map<String, String> environment = new LinkedHashMap<>(ProcessWords.environment());
+        Map<String, String> environment = new LinkedHashMap<>(RawProcessInput.environment());
         // Undo the changes that the launcher script has made for the JVM, such as to LC_ALL.
         UserVariables.restore(environment);
         environment.putAll(variables);
@@ -91,10 +92,11 @@ final class ChildProcess {
      *
      * @throws IOException if it does not start, with etcdctl's message
      */
-    End run(Console console) throws IOException {
+    ExitStatus run(Console console) throws IOException {
         console.flush();
-        ChildProgram program = start(console.isOfProcess());
-        Thread errors = Thread.ofVirtual().start(() -> copy(program.errors(), console::writeError));
+        ChildProgram program = start(console.usesProcessStreams());
+        Thread stderrCopier =
+                Thread.ofVirtual().start(() -> copy(program.errors(), console::writeError));
         copy(
                 program.output(),
                 bytes -> {
@@ -102,19 +104,19 @@ final class ChildProcess {
                     console.flush();
                 });
         try {
-            errors.join();
+            stderrCopier.join();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             ProcessHandle.of(program.pid()).ifPresent(ProcessHandle::destroy);
             throw new IOException("interrupted", e);
         }
         ChildProgram.End end = program.await();
-        return new End(end.exitCode(), end.signal());
+        return new ExitStatus(end.exitCode(), end.signal());
     }
 
     private ChildProgram start(boolean inheritsOutput) throws IOException {
-        Path file = find(words.getFirst());
-        List<byte[]> arguments = words.stream().map(RawText::encode).toList();
+        Path file = find(commandLine.getFirst());
+        List<byte[]> arguments = commandLine.stream().map(RawText::encode).toList();
         List<byte[]> encodedEnvironment =
                 environment().entrySet().stream()
                         .map(each -> RawText.encode(each.getKey() + "=" + each.getValue()))
@@ -135,7 +137,8 @@ final class ChildProcess {
                 to.accept(Arrays.copyOf(buffer, read));
             }
         } catch (IOException | UncheckedIOException _) {
-            // The program now writes to a closed pipe, and decides itself whether that ends it.
+            // Stop copying. The program's next write finds the pipe closed, and the program decides
+            // whether to end.
         }
     }
 

@@ -30,7 +30,7 @@ final class ClusterEndpoints {
             return settings.endpoints();
         }
         List<String> endpoints = new ArrayList<>();
-        try (EtcdClient client = EtcdClient.brief(settings)) {
+        try (EtcdClient client = EtcdClient.connectForFewCalls(settings)) {
             MemberListRequest request =
                     MemberListRequest.newBuilder().setLinearizable(true).build();
             Deadline deadline =

@@ -7,7 +7,7 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.boot.discovery.DiscoveryException;
 import dev.plinth.server.boot.discovery.DnsNameService;
-import dev.plinth.server.boot.discovery.SrvClients;
+import dev.plinth.server.boot.discovery.SrvEndpointFinder;
 import dev.plinth.text.Secrets;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
@@ -41,37 +41,37 @@ record CtlContext(
      * Connects to the cluster and runs a command that makes a few unary calls. If a call fails, the
      * command fails with exit code 1. An interrupt ends it without a message.
      */
-    void connected(ParsedFlags flags, Work work) throws ToolFailure {
-        run(flags, /* isBrief= */ true, work);
+    void runUnary(ParsedFlags flags, Work work) throws ToolFailure {
+        run(flags, /* makesFewCalls= */ true, work);
     }
 
     /**
-     * Like {@link #connected}, for a command with streams or many calls. It starts gRPC at once,
-     * whereas {@code connected} first tries a simpler client that starts faster.
+     * Like {@link #runUnary}, for a command with streams or many calls. It starts gRPC at once,
+     * whereas {@code runUnary} first tries a simpler client that starts faster.
      */
-    void streaming(ParsedFlags flags, Work work) throws ToolFailure {
-        run(flags, /* isBrief= */ false, work);
+    void runStreaming(ParsedFlags flags, Work work) throws ToolFailure {
+        run(flags, /* makesFewCalls= */ false, work);
     }
 
     /**
-     * Like {@link #streaming}, for a command that runs until a signal ends it, and that has no lock
-     * or lease to release.
+     * Like {@link #runStreaming}, for a command that runs until a signal ends it, and that has no
+     * lock or lease to release.
      */
-    void endless(ParsedFlags flags, Work work) throws ToolFailure {
-        streaming(
+    void runUntilSignal(ParsedFlags flags, Work work) throws ToolFailure {
+        runStreaming(
                 flags,
                 session -> {
-                    signals.endAtOnce();
+                    signals.exitImmediatelyOnSignal();
                     work.run(session);
                 });
     }
 
     /**
-     * Connects and runs a command: like {@link #connected} if {@code isBrief}, and otherwise like
-     * {@link #streaming}.
+     * Connects and runs a command: like {@link #runUnary} if {@code makesFewCalls}, and otherwise
+     * like {@link #runStreaming}.
      */
-    void run(ParsedFlags flags, boolean isBrief, Work work) throws ToolFailure {
-        try (CtlSession session = connect(flags, isBrief)) {
+    void run(ParsedFlags flags, boolean makesFewCalls, Work work) throws ToolFailure {
+        try (CtlSession session = connect(flags, makesFewCalls)) {
             work.run(session);
         } catch (CallFailure e) {
             throw ToolFailure.of(e);
@@ -81,23 +81,29 @@ record CtlContext(
     }
 
     @FunctionalInterface
-    interface Printing<A> {
+    interface ResponsePrinter<A> {
         void print(Printer printer, A response) throws ToolFailure;
     }
 
     /** Makes a call within the command's time limit, and prints the response. */
-    <Q, A> void call(
-            ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, Printing<A> printing)
+    <Q, A> void callAndPrint(
+            ParsedFlags flags,
+            MethodDescriptor<Q, A> method,
+            Q request,
+            ResponsePrinter<A> printing)
             throws ToolFailure {
-        connected(
+        runUnary(
                 flags, session -> printing.print(session.printer(), session.call(method, request)));
     }
 
     /** Makes a call without a time limit, and prints the response. */
-    <Q, A> void patientCall(
-            ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, Printing<A> printing)
+    <Q, A> void callAndPrintWithoutDeadline(
+            ParsedFlags flags,
+            MethodDescriptor<Q, A> method,
+            Q request,
+            ResponsePrinter<A> printing)
             throws ToolFailure {
-        connected(
+        runUnary(
                 flags,
                 session ->
                         printing.print(
@@ -105,24 +111,27 @@ record CtlContext(
     }
 
     /**
-     * Makes a call without a time limit whose response has only a header. The simple output format
-     * prints the sentence, and the other formats print the response.
+     * Makes a call whose response has only a header. The call has no time limit. The simple output
+     * format prints {@code sentence} as a confirmation, and the other formats print the response.
      */
-    <Q, A extends Message> void callAndPrintSentence(
+    <Q, A extends Message> void callAndPrintConfirmation(
             ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, String sentence)
             throws ToolFailure {
-        patientCall(
+        callAndPrintWithoutDeadline(
                 flags,
                 method,
                 request,
-                (printer, response) -> printer.sentence(response, sentence));
+                (printer, response) -> printer.confirmation(response, sentence));
     }
 
-    private CtlSession connect(ParsedFlags flags, boolean isBrief) throws ToolFailure {
+    private CtlSession connect(ParsedFlags flags, boolean makesFewCalls) throws ToolFailure {
         ClientSettings settings = settings(flags);
         CtlSession.Output output = output(flags);
         try {
-            EtcdClient client = isBrief ? EtcdClient.brief(settings) : EtcdClient.connect(settings);
+            EtcdClient client =
+                    makesFewCalls
+                            ? EtcdClient.connectForFewCalls(settings)
+                            : EtcdClient.connect(settings);
             return new CtlSession(flags, client, output);
         } catch (CallFailure e) {
             throw new ToolFailure(ToolFailure.BAD_CONNECTION, e.text());
@@ -152,7 +161,7 @@ record CtlContext(
                             + "\"}");
         }
         for (Flag flag : shared) {
-            String variable = GlobalFlags.variable(flag);
+            String variable = GlobalFlags.variableName(flag);
             if (!environment.getOrDefault(variable, "").isEmpty() && !flags.isSet(flag.name())) {
                 console.error(
                         "Warning: %s is ignored, since --%s does not accept its value"
@@ -162,9 +171,9 @@ record CtlContext(
         if (flags.isOn("debug")) {
             for (Flag flag : GlobalFlags.ALL) {
                 console.error(
-                        GlobalFlags.variable(flag)
+                        GlobalFlags.variableName(flag)
                                 + "="
-                                + Secrets.inValue(flag.name(), flags.text(flag.name())));
+                                + Secrets.hideInValue(flag.name(), flags.text(flag.name())));
             }
         }
         List<String> endpoints = endpoints(flags);
@@ -204,8 +213,9 @@ record CtlContext(
         }
         List<String> found = new ArrayList<>();
         try {
-            SrvClients dns = new SrvClients(DnsNameService.ofSystem());
-            for (SrvClients.Server server : dns.find(domain, flags.text("discovery-srv-name"))) {
+            SrvEndpointFinder dns = new SrvEndpointFinder(DnsNameService.ofSystem());
+            for (SrvEndpointFinder.Server server :
+                    dns.find(domain, flags.text("discovery-srv-name"))) {
                 if (server.scheme().equals("https") || flags.isOn("insecure-discovery")) {
                     found.add(server.url());
                 } else {

@@ -7,7 +7,7 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.HelpCommand;
 import dev.plinth.cli.HelpText;
 import dev.plinth.cli.ManualCommand;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.handshake.JdkSettings;
 import java.nio.file.Path;
@@ -23,7 +23,7 @@ public final class CtlTool {
     private static final String CLUSTER = "Cluster maintenance commands";
     private static final String CONCURRENCY = "Concurrency commands";
     private static final String AUTHENTICATION = "Authentication commands";
-    private static final String INSIGHT = "Commands that etcdctl does not have";
+    private static final String PLINTH_ONLY = "Commands that etcdctl does not have";
     private static final String UTILITY = "Utility commands";
     private static final String FOOTER =
             "Use \"etcdctl options\" for a list of global command-line options (applies to all"
@@ -37,10 +37,10 @@ public final class CtlTool {
         int code =
                 run(
                         console,
-                        ProcessWords.environment(),
+                        RawProcessInput.environment(),
                         Path.of(""),
                         new ProcessSignals(),
-                        ProcessWords.of(words));
+                        RawProcessInput.arguments(words));
         // Skip the orderly shutdown, which would wait for the threads of connections.
         Runtime.getRuntime().halt(code);
     }
@@ -70,14 +70,14 @@ public final class CtlTool {
         InsightCommands insight = new InsightCommands(context);
         Command root =
                 new Command("etcdctl", "A simple command line client for etcd3.")
-                        .inheritedFlags(GlobalFlags.ALL)
+                        .inheritableFlags(GlobalFlags.ALL)
                         .footer(FOOTER);
         return root.add(
-                keys.get().inGroup(KEYS),
-                keys.put().inGroup(KEYS),
-                keys.del().inGroup(KEYS),
+                keys.getCommand().inGroup(KEYS),
+                keys.putCommand().inGroup(KEYS),
+                keys.delCommand().inGroup(KEYS),
                 new TxnCommand(context).command().inGroup(KEYS),
-                keys.compaction().inGroup(KEYS),
+                keys.compactionCommand().inGroup(KEYS),
                 new WatchCommand(context).command().inGroup(KEYS),
                 new LeaseCommands(context).command().inGroup(KEYS),
                 maintenance.alarm().inGroup(CLUSTER),
@@ -95,11 +95,11 @@ public final class CtlTool {
                 new AuthCommand(context).command().inGroup(AUTHENTICATION),
                 new UserCommand(context).command().inGroup(AUTHENTICATION),
                 new RoleCommand(context).command().inGroup(AUTHENTICATION),
-                new KeyspaceCommand(context).command().inGroup(INSIGHT),
-                insight.du().inGroup(INSIGHT),
-                insight.top().inGroup(INSIGHT),
-                insight.doctor().inGroup(INSIGHT),
-                insight.console().inGroup(INSIGHT),
+                new KeyspaceCommand(context).command().inGroup(PLINTH_ONLY),
+                insight.du().inGroup(PLINTH_ONLY),
+                insight.top().inGroup(PLINTH_ONLY),
+                insight.doctor().inGroup(PLINTH_ONLY),
+                insight.console().inGroup(PLINTH_ONLY),
                 version(context.console()).inGroup(UTILITY),
                 new MirrorCommand(context).command().inGroup(UTILITY),
                 new LoadCheckCommands(context).command().inGroup(UTILITY),
@@ -113,7 +113,7 @@ public final class CtlTool {
         return new Command("version", "Prints the version of etcdctl")
                 .does(_ -> {
                     console.println("etcdctl version: " + CompatVersion.V3_7.release());
-                    console.println("API version: " + CompatVersion.V3_7.minor());
+                    console.println("API version: " + CompatVersion.V3_7.majorMinor());
                 });
     }
 

@@ -27,18 +27,18 @@ record ElectCommand(CtlContext context) {
     private void run(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.isEmpty() || words.size() > 2) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "elect takes one election name argument and an optional proposal argument");
         }
         boolean isListening = flags.isOn("listen");
         if (words.size() == 1 && !isListening) {
-            throw ToolFailure.arguments("no proposal argument but -l not set");
+            throw ToolFailure.badArguments("no proposal argument but -l not set");
         }
         if (words.size() == 2 && isListening) {
-            throw ToolFailure.arguments("proposal given but -l is set");
+            throw ToolFailure.badArguments("proposal given but -l is set");
         }
         ByteString name = KeyFlags.bytes(words.getFirst());
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
                     if (isListening) {
@@ -55,7 +55,7 @@ record ElectCommand(CtlContext context) {
             ContenderQueue<CallFailure> queue = QueueStore.queue(session.client(), name);
             ContenderQueue.Place place = queue.enter(lease.lease(), proposal).place();
             try (EndSignals.Registration _ =
-                    context.signals().onEnd(() -> LockCommand.leave(queue, place))) {
+                    context.signals().onSignal(() -> LockCommand.leave(queue, place))) {
                 // Wait to become the leader. The result is null if this candidate has lost its
                 // place.
                 RangeResponse ownKey = queue.awaitTurn(place);
@@ -74,7 +74,7 @@ record ElectCommand(CtlContext context) {
             throws CallFailure, ToolFailure, InterruptedException {
         QueueStore store = new QueueStore(session.client(), _ -> "elect: observer lost");
         // There is nothing to release, but with a callback a signal leads to exit code 0.
-        try (EndSignals.Registration _ = context.signals().onEnd(() -> {})) {
+        try (EndSignals.Registration _ = context.signals().onSignal(() -> {})) {
             store.observe(
                     name,
                     leader -> {

@@ -32,8 +32,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The commands {@code endpoint health}, {@code status} and {@code hashkv}. They cover only the main
- * store. So each passes the members' status to a {@link MainStoreNote}, which tells the user at the
- * end if the cluster also has keyspaces.
+ * store. If the members' status shows that the cluster also has keyspaces, a {@link MainStoreNote}
+ * tells the user so at the end.
  */
 record EndpointCommands(CtlContext context) {
     private static final Flag WAIT_FOR_WARM_UP =
@@ -46,7 +46,7 @@ record EndpointCommands(CtlContext context) {
 
     Command command() {
         return new Command("endpoint <subcommand>", "Endpoint related commands")
-                .inheritedFlags(List.of(ClusterEndpoints.CLUSTER))
+                .inheritableFlags(List.of(ClusterEndpoints.CLUSTER))
                 .add(
                         new Command(
                                         "hashkv",
@@ -58,13 +58,13 @@ record EndpointCommands(CtlContext context) {
                                                 0,
                                                 "maximum revision to hash (default: latest"
                                                         + " revision)"))
-                                .does(this::hash),
+                                .does(this::runHashKv),
                         new Command(
                                         "health",
                                         "Checks the healthiness of endpoints specified in"
                                                 + " `--endpoints` flag")
                                 .flags(WAIT_FOR_WARM_UP)
-                                .does(this::health),
+                                .does(this::runHealth),
                         new Command(
                                         "status",
                                         "Prints out the status of endpoints specified in"
@@ -74,30 +74,34 @@ record EndpointCommands(CtlContext context) {
                                         When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
                                         The items in the lists are endpoint, ID, version, storage version, db size, in use, percentage not in use, quota, is leader, is learner, raft term, raft index, raft applied index, errors, downgrade target version, downgrade enabled.
                                         """)
-                                .does(this::status));
+                                .does(this::runStatus));
     }
 
     private static Deadline deadline(ParsedFlags flags) {
         return Deadline.after(flags.nanos("command-timeout"), TimeUnit.NANOSECONDS);
     }
 
-    private static StatusResponse status(EtcdClient client, Deadline deadline) throws CallFailure {
+    private static StatusResponse statusOrThrow(EtcdClient client, Deadline deadline)
+            throws CallFailure {
         return client.call(
                 MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance(), deadline);
     }
 
     // ---------------------------------------------------------------- health
 
-    private void health(ParsedFlags flags) throws ToolFailure {
+    private void runHealth(ParsedFlags flags) throws ToolFailure {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> endpoints = ClusterEndpoints.of(flags, settings);
         MainStoreNote keyspacesNote = new MainStoreNote();
         BlockingQueue<EndpointHealth> responses = new LinkedBlockingQueue<>();
         for (String endpoint : endpoints) {
-            ClientSettings one = settings.withEndpoints(List.of(endpoint));
+            ClientSettings endpointSettings = settings.withEndpoints(List.of(endpoint));
             Thread.ofVirtual()
-                    .start(() -> responses.add(awaitHealthy(flags, one, endpoint, keyspacesNote)));
+                    .start(() ->
+                            responses.add(
+                                    awaitHealthy(
+                                            flags, endpointSettings, endpoint, keyspacesNote)));
         }
         List<EndpointHealth> inOrderOfCompletion = new ArrayList<>();
         try {
@@ -109,7 +113,7 @@ record EndpointCommands(CtlContext context) {
             throw ToolFailure.error("interrupted");
         }
         printer.endpointHealth(inOrderOfCompletion);
-        keyspacesNote.print(context.console(), MainStoreNote.STATUS);
+        keyspacesNote.printIfNeeded(context.console(), MainStoreNote.ADVICE_KEYSPACE_STATUS);
         if (!inOrderOfCompletion.stream().allMatch(EndpointHealth::isHealthy)) {
             throw ToolFailure.error("unhealthy cluster");
         }
@@ -144,24 +148,24 @@ record EndpointCommands(CtlContext context) {
             String endpoint,
             MainStoreNote keyspacesNote) {
         long start = System.nanoTime();
-        try (EtcdClient client = EtcdClient.brief(settings)) {
+        try (EtcdClient client = EtcdClient.connectForFewCalls(settings)) {
             start = System.nanoTime(); // the login does not count
             Deadline deadline = deadline(flags);
             requireQuorum(client, deadline);
-            long took = System.nanoTime() - start;
-            String alarms = alarms(client, deadline);
+            long tookNanos = System.nanoTime() - start;
+            String alarms = describeAlarms(client, deadline);
             boolean requiresWarmUp = flags.nanos(WAIT_FOR_WARM_UP.name()) > 0;
-            // ask() returns an empty status if the call fails. The member must then not count as
-            // warmed up, so in that mode call status(), which throws.
+            // fetchStatus() returns an empty status if the call fails, and the member would then
+            // seem to have warmed up. So if the warm-up matters, use statusOrThrow().
             StatusResponse status =
                     requiresWarmUp
-                            ? keyspacesNote.read(status(client, deadline))
-                            : keyspacesNote.ask(client, deadline);
-            String errors = alarms.isEmpty() ? shortages(status) : alarms;
-            if (errors.isEmpty() && requiresWarmUp && WarmUpStatus.isIn(status)) {
+                            ? keyspacesNote.recordKeyspaceCount(statusOrThrow(client, deadline))
+                            : keyspacesNote.fetchStatus(client, deadline);
+            String errors = alarms.isEmpty() ? shortageErrors(status) : alarms;
+            if (errors.isEmpty() && requiresWarmUp && WarmUpStatus.isWarmingUp(status)) {
                 errors = "the member is still warming up";
             }
-            return new EndpointHealth(endpoint, errors.isEmpty(), took, errors);
+            return new EndpointHealth(endpoint, errors.isEmpty(), tookNanos, errors);
         } catch (CallFailure e) {
             return new EndpointHealth(
                     endpoint, /* isHealthy= */ false, System.nanoTime() - start, e.text());
@@ -173,8 +177,8 @@ record EndpointCommands(CtlContext context) {
     }
 
     /**
-     * Makes a linearizable read, which only succeeds if a quorum responds. If the user may not read
-     * the key, the member is healthy too.
+     * Makes a linearizable read, which only succeeds if a quorum responds. "Permission denied" also
+     * counts as success.
      */
     private static void requireQuorum(EtcdClient client, Deadline deadline) throws CallFailure {
         RangeRequest request = RangeRequest.newBuilder().setKey(KeyFlags.bytes("health")).build();
@@ -191,7 +195,7 @@ record EndpointCommands(CtlContext context) {
      * Returns the errors in a status which say that the store refuses calls for lack of space or
      * memory. These raise no alarm. The text is empty if there are none.
      */
-    private static String shortages(StatusResponse status) {
+    private static String shortageErrors(StatusResponse status) {
         List<String> found = new ArrayList<>();
         for (String error : status.getErrorsList()) {
             if (error.startsWith(Obstacle.ERROR_PREFIX)) {
@@ -204,7 +208,7 @@ record EndpointCommands(CtlContext context) {
     /**
      * Returns the active alarms, or why they cannot be read. The text is empty if there are none.
      */
-    private static String alarms(EtcdClient client, Deadline deadline) {
+    private static String describeAlarms(EtcdClient client, Deadline deadline) {
         try {
             StringBuilder text = new StringBuilder();
             for (AlarmMember alarm :
@@ -226,17 +230,17 @@ record EndpointCommands(CtlContext context) {
     // ---------------------------------------------------------------- status and hash
 
     @FunctionalInterface
-    private interface Question<A> {
-        A ask(EtcdClient client, String endpoint) throws CallFailure;
+    private interface EndpointCall<A> {
+        A call(EtcdClient client, String endpoint) throws CallFailure;
     }
 
-    private void status(ParsedFlags flags) throws ToolFailure {
+    private void runStatus(ParsedFlags flags) throws ToolFailure {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> failures = new ArrayList<>();
         MainStoreNote keyspacesNote = new MainStoreNote();
         List<EndpointStatus> responses =
-                askAll(
+                callEachEndpoint(
                         flags,
                         settings,
                         "status",
@@ -244,25 +248,26 @@ record EndpointCommands(CtlContext context) {
                         (client, endpoint) ->
                                 new EndpointStatus(
                                         endpoint,
-                                        keyspacesNote.read(status(client, deadline(flags)))));
+                                        keyspacesNote.recordKeyspaceCount(
+                                                statusOrThrow(client, deadline(flags)))));
         // If every server failed, people do not need an empty table, but programs expect a list.
         if (!responses.isEmpty() || failures.isEmpty() || !printer.isForPeople()) {
             printer.endpointStatus(responses);
         }
-        keyspacesNote.print(context.console(), MainStoreNote.STATUS);
+        keyspacesNote.printIfNeeded(context.console(), MainStoreNote.ADVICE_KEYSPACE_STATUS);
         if (!failures.isEmpty()) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
     }
 
-    private void hash(ParsedFlags flags) throws ToolFailure {
+    private void runHashKv(ParsedFlags flags) throws ToolFailure {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         HashKVRequest request = HashKVRequest.newBuilder().setRevision(flags.number("rev")).build();
         List<String> failures = new ArrayList<>();
         MainStoreNote keyspacesNote = new MainStoreNote();
         List<EndpointHash> responses =
-                askAll(
+                callEachEndpoint(
                         flags,
                         settings,
                         "hash",
@@ -276,11 +281,12 @@ record EndpointCommands(CtlContext context) {
                                                     request,
                                                     deadline(flags)),
                                             request.getRevision());
-                            var _ = keyspacesNote.ask(client);
+                            // The note needs the status to learn whether the cluster has keyspaces.
+                            var _ = keyspacesNote.fetchStatus(client);
                             return hash;
                         });
         printer.endpointHash(responses);
-        keyspacesNote.print(context.console(), MainStoreNote.ENDPOINTS);
+        keyspacesNote.printIfNeeded(context.console(), MainStoreNote.ADVICE_ENDPOINTS);
         if (!failures.isEmpty()) {
             throw ToolFailure.error(failures.getLast());
         }
@@ -289,26 +295,27 @@ record EndpointCommands(CtlContext context) {
     /**
      * Asks one server after the other.
      *
-     * @param what names the question in error messages
+     * @param resultName what error messages call the result, such as "status"
      * @param failures receives the error of each server that did not respond
      * @return the responses of the others
      */
-    private <A> List<A> askAll(
+    private <A> List<A> callEachEndpoint(
             ParsedFlags flags,
             ClientSettings settings,
-            String what,
+            String resultName,
             List<String> failures,
-            Question<A> question)
+            EndpointCall<A> endpointCall)
             throws ToolFailure {
         List<A> responses = new ArrayList<>();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {
-            try (EtcdClient client = EtcdClient.brief(settings.withEndpoints(List.of(endpoint)))) {
-                responses.add(question.ask(client, endpoint));
+            try (EtcdClient client =
+                    EtcdClient.connectForFewCalls(settings.withEndpoints(List.of(endpoint)))) {
+                responses.add(endpointCall.call(client, endpoint));
             } catch (CallFailure e) {
                 context.console()
                         .error(
                                 "Failed to get the %s of endpoint %s (%s)"
-                                        .formatted(what, endpoint, e.text()));
+                                        .formatted(resultName, endpoint, e.text()));
                 failures.add(e.text());
             }
         }

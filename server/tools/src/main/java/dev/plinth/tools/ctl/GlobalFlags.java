@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * that result from both.
  */
 final class GlobalFlags {
-    private static final String PREFIX = "ETCDCTL_";
+    private static final String VARIABLE_PREFIX = "ETCDCTL_";
 
     static final List<Flag> ALL =
             List.of(
@@ -88,10 +88,10 @@ final class GlobalFlags {
 
     /** Sets flags from environment variables. Fails if a flag is also on the command line. */
     static void readEnvironment(
-            ParsedFlags flags, List<Flag> shared, Map<String, String> environment)
+            ParsedFlags flags, List<Flag> globalFlags, Map<String, String> environment)
             throws ToolFailure {
-        for (Flag flag : shared) {
-            String variable = variable(flag);
+        for (Flag flag : globalFlags) {
+            String variable = variableName(flag);
             String value = environment.getOrDefault(variable, "");
             if (value.isEmpty()) {
                 continue;
@@ -105,40 +105,42 @@ final class GlobalFlags {
                                 + " (either unset the environment variable or leave the flag"
                                 + " out)");
             }
-            flags.fallBack(flag, value);
+            flags.setFallback(flag, value);
         }
     }
 
-    static String variable(Flag flag) {
-        return PREFIX + flag.name().toUpperCase(Locale.ROOT).replace('-', '_');
+    static String variableName(Flag flag) {
+        return VARIABLE_PREFIX + flag.name().toUpperCase(Locale.ROOT).replace('-', '_');
     }
 
     /**
-     * Returns the variables that start with {@code ETCDCTL_} but mean nothing. The result leaves
-     * out those that {@code watch} reads although no flag belongs to them, and {@code ETCDCTL_API},
-     * which scripts still set for old releases.
+     * Returns the unknown variables that start with {@code ETCDCTL_}. Besides those of the flags,
+     * two kinds are known: {@code ETCDCTL_WATCH_*}, which {@code watch} reads, and {@code
+     * ETCDCTL_API}, which scripts still set for old releases.
      */
-    static List<String> unknownVariables(List<Flag> shared, Map<String, String> environment) {
-        List<String> known = shared.stream().map(GlobalFlags::variable).toList();
+    static List<String> unknownVariables(List<Flag> globalFlags, Map<String, String> environment) {
+        List<String> known = globalFlags.stream().map(GlobalFlags::variableName).toList();
         return environment.keySet().stream()
-                .filter(name -> name.startsWith(PREFIX) && !known.contains(name))
-                .filter(name -> !name.startsWith(PREFIX + "WATCH_") && !name.equals(PREFIX + "API"))
+                .filter(name -> name.startsWith(VARIABLE_PREFIX) && !known.contains(name))
+                .filter(name ->
+                        !name.startsWith(VARIABLE_PREFIX + "WATCH_")
+                                && !name.equals(VARIABLE_PREFIX + "API"))
                 .sorted()
                 .toList();
     }
 
     static ClientSettings settings(
             ParsedFlags flags, Credentials credentials, List<String> endpoints) throws ToolFailure {
-        int send = (int) Math.min(Integer.MAX_VALUE, flags.number("max-request-bytes"));
-        int receive = (int) Math.min(Integer.MAX_VALUE, flags.number("max-recv-bytes"));
-        if (receive > 0 && send > receive) {
+        int maxSendBytes = (int) Math.min(Integer.MAX_VALUE, flags.number("max-request-bytes"));
+        int maxReceiveBytes = (int) Math.min(Integer.MAX_VALUE, flags.number("max-recv-bytes"));
+        if (maxReceiveBytes > 0 && maxSendBytes > maxReceiveBytes) {
             throw new ToolFailure(
                     ToolFailure.BAD_CONNECTION,
                     String.format(
                             Locale.ROOT,
                             "gRPC message recv limit (%d bytes) must be greater than send limit (%d bytes)",
-                            receive,
-                            send));
+                            maxReceiveBytes,
+                            maxSendBytes));
         }
         return new ClientSettings(
                 endpoints,
@@ -146,8 +148,8 @@ final class GlobalFlags {
                 flags.nanos("keepalive-time"),
                 flags.nanos("keepalive-timeout"),
                 /* probesIdle= */ false,
-                send,
-                receive,
+                maxSendBytes,
+                maxReceiveBytes,
                 tls(flags, /* prefix= */ ""),
                 credentials.user(),
                 credentials.password(),
@@ -173,11 +175,11 @@ final class GlobalFlags {
                         || skipsVerification;
         if (hasTlsFlags) {
             if (certificate.isEmpty() != key.isEmpty()) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "KeyFile and CertFile must both be present[key: %s, cert: %s]"
                                 .formatted(key, certificate));
             }
-            TlsFileCheck.require(certificate, key, authorities);
+            TlsFileCheck.requireValid(certificate, key, authorities);
             return TlsFlags.files(certificate, key, authorities, skipsVerification);
         }
         // TlsFiles.NONE means TLS without files, which trusts the system's authorities.
@@ -186,7 +188,7 @@ final class GlobalFlags {
 
     private static String file(ParsedFlags flags, String name) throws ToolFailure {
         if (flags.isGiven(name) && flags.text(name).isEmpty()) {
-            throw ToolFailure.arguments("empty string is passed to --" + name + " option");
+            throw ToolFailure.badArguments("empty string is passed to --" + name + " option");
         }
         return flags.text(name);
     }

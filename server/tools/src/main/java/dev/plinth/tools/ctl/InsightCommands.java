@@ -37,7 +37,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                         """)
                 .arguments(OPTIONAL_PREFIX)
                 .flags(
-                        KeyspaceCommand.CHOICE,
+                        KeyspaceCommand.KEYSPACE_FLAG,
                         DEPTH,
                         Flag.count(
                                 "limit",
@@ -66,7 +66,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                                 "sort",
                                 "share",
                                 "calls, in, out, time, bytes (in and out), watchers, or share: the largest share of the first four"),
-                        KeyspaceCommand.CHOICE,
+                        KeyspaceCommand.KEYSPACE_FLAG,
                         ClusterEndpoints.CLUSTER);
     }
 
@@ -79,7 +79,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                         The exit code is 0 if all is well, 1 for warnings, 2 for errors, and 3 if no member could be examined.
                         """)
                 .flags(
-                        KeyspaceCommand.CHOICE,
+                        KeyspaceCommand.KEYSPACE_FLAG,
                         Flag.bool(
                                 "slow-calls",
                                 "print only the causes of each member's slowest 1 % of reads and writes"),
@@ -112,7 +112,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
         Console console = context.console();
         ClientSettings settings = context.settings(flags);
         // These commands have nothing to clean up, so a signal may end them at once.
-        context.signals().endAtOnce();
+        context.signals().exitImmediatelyOnSignal();
         switch (flags.command().name()) {
             case "du" -> new Du(flags, console).run(settings, context.directory());
             case "top" ->

@@ -20,13 +20,13 @@ import dev.plinth.tools.print.Printer;
 
 /** The commands {@code get}, {@code put}, {@code del} and {@code compaction}. */
 record KeyCommands(CtlContext context) {
-    Command get() {
+    Command getCommand() {
         return new Command("get [options] <key> [range_end]", "Gets the key or a range of keys")
                 .flags(KeyFlags.GET)
                 .does(this::runGet);
     }
 
-    Command put() {
+    Command putCommand() {
         return new Command("put [options] <key> <value>", "Puts the given key into the store")
                 .describe(
                         """
@@ -48,7 +48,7 @@ record KeyCommands(CtlContext context) {
                 .does(this::runPut);
     }
 
-    Command del() {
+    Command delCommand() {
         return new Command(
                         "del [options] <key> [range_end]",
                         "Removes the specified key or range of keys [key, range_end)")
@@ -56,7 +56,7 @@ record KeyCommands(CtlContext context) {
                 .does(this::runDel);
     }
 
-    Command compaction() {
+    Command compactionCommand() {
         return new Command("compaction [options] <revision>", "Compacts the event history in etcd")
                 .flags(
                         Flag.bool(
@@ -67,54 +67,55 @@ record KeyCommands(CtlContext context) {
     }
 
     private void runGet(ParsedFlags flags) throws ToolFailure {
-        RangeRequest request = KeyFlags.get(flags);
-        KeyFlags.warnOfExtraWords(flags, context.console());
+        RangeRequest request = KeyFlags.rangeRequest(flags);
+        KeyFlags.warnOfExtraArguments(flags, context.console());
         String decoder = flags.text("decode");
         if (!decoder.isEmpty() && !decoder.equals("k8s")) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unknown decoder " + decoder);
         }
         context.run(
                 flags,
-                /* isBrief= */ !flags.isOn("stream"),
+                /* makesFewCalls= */ !flags.isOn("stream"),
                 session -> {
                     RangeResponse response =
                             flags.isOn("stream")
-                                    ? streamed(session, request)
+                                    ? readStreamedRange(session, request)
                                     : session.call(KVGrpc.getRangeMethod(), request);
                     // Like etcdctl, report a failed call first and wrong flags after it.
                     if (request.getCountOnly() && !session.format().equals("fields")) {
-                        throw ToolFailure.arguments(
+                        throw ToolFailure.badArguments(
                                 "--count-only is only for `--write-out=fields`");
                     }
                     boolean isValueOnly = flags.isOn("print-value-only");
                     if (isValueOnly && !session.format().equals("simple")) {
-                        throw ToolFailure.arguments(
+                        throw ToolFailure.badArguments(
                                 "print-value-only is only for `--write-out=simple`");
                     }
                     Printer printer = isValueOnly ? session.valuePrinter() : session.printer();
-                    printer.range(flags.text("decode").isEmpty() ? response : decoded(response));
+                    printer.range(
+                            flags.text("decode").isEmpty() ? response : decodeValues(response));
                 });
     }
 
     /** Decodes the values of Kubernetes objects. Other values stay unchanged. */
-    private static RangeResponse decoded(RangeResponse response) {
+    private static RangeResponse decodeValues(RangeResponse response) {
         RangeResponse.Builder readable = response.toBuilder();
         for (KeyValue.Builder pair : readable.getKvsBuilderList()) {
-            pair.setValue(readable(pair.getValue()));
+            pair.setValue(toJsonIfDecodable(pair.getValue()));
         }
         return readable.build();
     }
 
-    private static ByteString readable(ByteString value) {
+    private static ByteString toJsonIfDecodable(ByteString value) {
         try {
-            return ByteString.copyFromUtf8(KubernetesValue.json(value.toByteArray()));
+            return ByteString.copyFromUtf8(KubernetesValue.toJson(value.toByteArray()));
         } catch (UndecodableException _) {
             return value;
         }
     }
 
     /** Reads a range in pieces, and returns all of them as one response. */
-    private static RangeResponse streamed(CtlSession session, RangeRequest request)
+    private static RangeResponse readStreamedRange(CtlSession session, RangeRequest request)
             throws CallFailure, ToolFailure {
         RangeResponse.Builder whole = RangeResponse.newBuilder();
         session.client().stream(
@@ -126,20 +127,21 @@ record KeyCommands(CtlContext context) {
     }
 
     private void runPut(ParsedFlags flags) throws ToolFailure {
-        PutRequest request = KeyFlags.put(flags, context.console().in());
-        KeyFlags.warnOfExtraWords(flags, context.console());
-        context.call(flags, KVGrpc.getPutMethod(), request, Printer::put);
+        PutRequest request = KeyFlags.putRequest(flags, context.console().in());
+        KeyFlags.warnOfExtraArguments(flags, context.console());
+        context.callAndPrint(flags, KVGrpc.getPutMethod(), request, Printer::put);
     }
 
     private void runDel(ParsedFlags flags) throws ToolFailure {
-        DeleteRangeRequest request = KeyFlags.del(flags, context.console());
-        context.call(flags, KVGrpc.getDeleteRangeMethod(), request, Printer::delete);
+        DeleteRangeRequest request = KeyFlags.deleteRequest(flags, context.console());
+        context.callAndPrint(flags, KVGrpc.getDeleteRangeMethod(), request, Printer::delete);
     }
 
     private void runCompaction(ParsedFlags flags) throws ToolFailure {
         long revision;
         try {
-            revision = Numbers.decimal(flags.onlyArgument("compaction command needs 1 argument"));
+            revision =
+                    Numbers.parseDecimal(flags.onlyArgument("compaction command needs 1 argument"));
         } catch (CommandFailure e) {
             throw ToolFailure.of(e);
         }
@@ -148,7 +150,7 @@ record KeyCommands(CtlContext context) {
                         .setRevision(revision)
                         .setPhysical(flags.isOn("physical"))
                         .build();
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     // A physical compaction ends when all old revisions are deleted, which may

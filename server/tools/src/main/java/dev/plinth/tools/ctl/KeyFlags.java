@@ -98,7 +98,7 @@ final class KeyFlags {
         boolean isFromKey = flags.isOn("from-key");
         if (words.size() > 1) {
             if (isPrefix || isFromKey) {
-                throw ToolFailure.arguments(TOO_MANY_ARGUMENTS);
+                throw ToolFailure.badArguments(TOO_MANY_ARGUMENTS);
             }
             return new Range(bytes(words.get(0)), bytes(words.get(1)));
         }
@@ -109,7 +109,7 @@ final class KeyFlags {
      * Warns if get or put has more than two arguments. Like etcdctl, they ignore the others, which
      * are often the rest of a value without quotes.
      */
-    static void warnOfExtraWords(ParsedFlags flags, Console console) {
+    static void warnOfExtraArguments(ParsedFlags flags, Console console) {
         List<String> words = flags.arguments();
         if (words.size() > 2 && !flags.command().name().equals("del")) {
             console.error(
@@ -126,37 +126,37 @@ final class KeyFlags {
 
     // ---------------------------------------------------------------- get
 
-    static RangeRequest get(ParsedFlags flags) throws ToolFailure {
+    static RangeRequest rangeRequest(ParsedFlags flags) throws ToolFailure {
         if (flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "get command needs one argument as key and an optional argument as range_end");
         }
         if (flags.isOn("prefix") && flags.isOn("from-key")) {
-            throw ToolFailure.arguments(PREFIX_AND_FROM_KEY);
+            throw ToolFailure.badArguments(PREFIX_AND_FROM_KEY);
         }
         if (flags.isOn("keys-only") && flags.isOn("count-only")) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "`--keys-only` and `--count-only` cannot be set at the same time, choose one");
         }
         RangeRequest.Builder request =
                 RangeRequest.newBuilder().setSerializable(isSerializable(flags));
         Range range = range(flags);
-        RangeRequest.SortOrder order = order(flags.text("order"));
-        RangeRequest.SortTarget target = target(flags.text("sort-by"));
+        RangeRequest.SortOrder order = parseSortOrder(flags.text("order"));
+        RangeRequest.SortTarget target = parseSortTarget(flags.text("sort-by"));
         // Keys come in this order anyway.
-        boolean isNatural =
+        boolean isDefaultOrder =
                 target == RangeRequest.SortTarget.KEY && order == RangeRequest.SortOrder.ASCEND;
         return request.setKey(range.key())
                 .setRangeEnd(range.end())
                 .setLimit(flags.number("limit"))
                 .setRevision(Math.max(0, flags.number("rev")))
-                .setSortOrder(isNatural ? RangeRequest.SortOrder.NONE : order)
+                .setSortOrder(isDefaultOrder ? RangeRequest.SortOrder.NONE : order)
                 .setSortTarget(target)
                 .setKeysOnly(flags.isOn("keys-only"))
                 .setCountOnly(flags.isOn("count-only"))
-                .setMinCreateRevision(checkedMin(flags, "create", "Create"))
+                .setMinCreateRevision(checkedMinRevision(flags, "create", "Create"))
                 .setMaxCreateRevision(flags.number("max-create-rev"))
-                .setMinModRevision(checkedMin(flags, "mod", "Mod"))
+                .setMinModRevision(checkedMinRevision(flags, "mod", "Mod"))
                 .setMaxModRevision(flags.number("max-mod-rev"))
                 .build();
     }
@@ -174,7 +174,7 @@ final class KeyFlags {
                 ToolFailure.BAD_FEATURE, "unknown consistency flag " + GoText.quote(value));
     }
 
-    private static RangeRequest.SortOrder order(String text) throws ToolFailure {
+    private static RangeRequest.SortOrder parseSortOrder(String text) throws ToolFailure {
         String upper = text.toUpperCase(Locale.ROOT);
         return switch (upper) {
             case "" -> RangeRequest.SortOrder.NONE;
@@ -184,7 +184,7 @@ final class KeyFlags {
         };
     }
 
-    private static RangeRequest.SortTarget target(String text) throws ToolFailure {
+    private static RangeRequest.SortTarget parseSortTarget(String text) throws ToolFailure {
         return switch (text.toUpperCase(Locale.ROOT)) {
             case "", "KEY" -> RangeRequest.SortTarget.KEY;
             case "CREATE" -> RangeRequest.SortTarget.CREATE;
@@ -199,9 +199,9 @@ final class KeyFlags {
      * Returns the value of {@code --min-KIND-rev}. Fails if {@code --max-KIND-rev} is lower.
      *
      * @param kind "create" or "mod", as in the names of the flags
-     * @param title the same word as the error message spells it
+     * @param capitalizedKind the same word as the error message spells it
      */
-    private static long checkedMin(ParsedFlags flags, String kind, String title)
+    private static long checkedMinRevision(ParsedFlags flags, String kind, String capitalizedKind)
             throws ToolFailure {
         long min = flags.number("min-" + kind + "-rev");
         long max = flags.number("max-" + kind + "-rev");
@@ -211,9 +211,9 @@ final class KeyFlags {
                     String.format(
                             Locale.ROOT,
                             "getMin%sRev(=%d) > getMax%sRev(=%d)",
-                            title,
+                            capitalizedKind,
                             min,
-                            title,
+                            capitalizedKind,
                             max));
         }
         return min;
@@ -221,22 +221,22 @@ final class KeyFlags {
 
     // ---------------------------------------------------------------- put
 
-    static PutRequest put(ParsedFlags flags, InputStream in) throws ToolFailure {
+    static PutRequest putRequest(ParsedFlags flags, InputStream in) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.isEmpty()) {
             throw noValue();
         }
         boolean ignoresValue = flags.isOn("ignore-value");
         if (ignoresValue && words.size() > 1) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "put command needs only 1 argument when 'ignore-value' is set");
         }
-        ByteString value = ignoresValue ? ByteString.EMPTY : value(words, in);
+        ByteString value = ignoresValue ? ByteString.EMPTY : readValue(words, in);
         return PutRequest.newBuilder()
                 .setKey(bytes(words.getFirst()))
                 .setValue(value)
                 .setLease(
-                        Numbers.lease(
+                        Numbers.parseLeaseId(
                                 flags.text("lease"), "bad lease ID (%s), expecting ID in Hex"))
                 .setPrevKv(flags.isOn("prev-kv"))
                 .setIgnoreValue(ignoresValue)
@@ -244,7 +244,7 @@ final class KeyFlags {
                 .build();
     }
 
-    private static ByteString value(List<String> words, InputStream in) throws ToolFailure {
+    private static ByteString readValue(List<String> words, InputStream in) throws ToolFailure {
         if (words.size() > 1) {
             return bytes(words.get(1));
         }
@@ -260,20 +260,20 @@ final class KeyFlags {
     }
 
     private static ToolFailure noValue() {
-        return ToolFailure.arguments(
+        return ToolFailure.badArguments(
                 "put command needs 1 argument and input from stdin or 2 arguments");
     }
 
     // ---------------------------------------------------------------- del
 
-    static DeleteRangeRequest del(ParsedFlags flags, Console console) throws ToolFailure {
+    static DeleteRangeRequest deleteRequest(ParsedFlags flags, Console console) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.isEmpty() || words.size() > 2) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "del command needs one argument as key and an optional argument as range_end");
         }
         if (flags.isOn("prefix") && flags.isOn("from-key")) {
-            throw ToolFailure.arguments(PREFIX_AND_FROM_KEY);
+            throw ToolFailure.badArguments(PREFIX_AND_FROM_KEY);
         }
         Range range = range(flags);
         if (words.size() == 2 && !flags.isOn("range")) {

@@ -18,7 +18,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
      * The flag {@code --keyspace} of other commands, such as {@code du}, that can work on a
      * keyspace instead of the main store.
      */
-    static final Flag CHOICE =
+    static final Flag KEYSPACE_FLAG =
             Flag.text(
                     "keyspace",
                     "",
@@ -61,7 +61,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     private Command create() {
-        return withSource(
+        return withSourceFlags(
                         subcommand("create <name>", "Creates a keyspace", ONE_NAME),
                         Flag.text(
                                 "from",
@@ -204,7 +204,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     private Command restore() {
-        return withSource(
+        return withSourceFlags(
                         subcommand(
                                 "restore <name>",
                                 "Replaces a keyspace's content with a snapshot or an earlier moment",
@@ -231,7 +231,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
      * Adds the flags that say where the content of a keyspace comes from. {@code defaultBump} is
      * the default of {@code --bump-revision}.
      */
-    private static Command withSource(Command command, Flag from, long defaultBump) {
+    private static Command withSourceFlags(Command command, Flag from, long defaultBump) {
         return command.flags(
                 from,
                 Flag.number("to-revision", 0, "take the backup's last state with this revision"),

@@ -38,12 +38,14 @@ record LeaseCommands(CtlContext context) {
     private void grant(ParsedFlags flags) throws ToolFailure {
         long ttl;
         try {
-            ttl = Numbers.decimal(flags.onlyArgument("lease grant command needs TTL argument"));
+            ttl =
+                    Numbers.parseDecimal(
+                            flags.onlyArgument("lease grant command needs TTL argument"));
         } catch (CommandFailure e) {
-            throw ToolFailure.arguments("bad TTL (" + e.getMessage() + ")");
+            throw ToolFailure.badArguments("bad TTL (" + e.getMessage() + ")");
         }
         LeaseGrantRequest request = LeaseGrantRequest.newBuilder().setTTL(ttl).build();
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     try {
@@ -55,14 +57,14 @@ record LeaseCommands(CtlContext context) {
                 });
     }
 
-    private static long leaseArgument(ParsedFlags flags, String complaint) throws ToolFailure {
-        return Numbers.lease(flags.onlyArgument(complaint), BAD_ID);
+    private static long leaseArgument(ParsedFlags flags, String usageError) throws ToolFailure {
+        return Numbers.parseLeaseId(flags.onlyArgument(usageError), BAD_ID);
     }
 
     private void revoke(ParsedFlags flags) throws ToolFailure {
         long lease = leaseArgument(flags, "lease revoke command needs 1 argument");
         LeaseRevokeRequest request = LeaseRevokeRequest.newBuilder().setID(lease).build();
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     try {
@@ -81,10 +83,10 @@ record LeaseCommands(CtlContext context) {
         boolean withKeys = flags.isOn("keys");
         LeaseTimeToLiveRequest request =
                 LeaseTimeToLiveRequest.newBuilder().setID(lease).setKeys(withKeys).build();
-        context.connected(
+        context.runUnary(
                 flags,
                 session ->
-                        orBadConnection(() ->
+                        runOrFailAsBadConnection(() ->
                                 session.printer()
                                         .leaseTimeToLive(
                                                 session.callWithoutDeadline(
@@ -94,10 +96,10 @@ record LeaseCommands(CtlContext context) {
     }
 
     private void list(ParsedFlags flags) throws ToolFailure {
-        context.connected(
+        context.runUnary(
                 flags,
                 session ->
-                        orBadConnection(() ->
+                        runOrFailAsBadConnection(() ->
                                 session.printer()
                                         .leaseList(
                                                 session.callWithoutDeadline(
@@ -106,14 +108,14 @@ record LeaseCommands(CtlContext context) {
     }
 
     @FunctionalInterface
-    private interface Question {
-        void ask() throws CallFailure, ToolFailure;
+    private interface Calls {
+        void run() throws CallFailure, ToolFailure;
     }
 
     /** Makes calls. If one fails, the command ends with exit code 2, as in etcdctl. */
-    private static void orBadConnection(Question question) throws ToolFailure {
+    private static void runOrFailAsBadConnection(Calls calls) throws ToolFailure {
         try {
-            question.ask();
+            calls.run();
         } catch (CallFailure e) {
             throw new ToolFailure(ToolFailure.BAD_CONNECTION, e.text());
         }
@@ -121,13 +123,13 @@ record LeaseCommands(CtlContext context) {
 
     private void keepAlive(ParsedFlags flags) throws ToolFailure {
         long lease = leaseArgument(flags, "lease keep-alive command needs lease ID as argument");
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
                     if (flags.isOn("once")) {
-                        orBadConnection(() -> renewOnce(session, lease));
+                        runOrFailAsBadConnection(() -> renewOnce(session, lease));
                     } else {
-                        context.signals().endAtOnce();
+                        context.signals().exitImmediatelyOnSignal();
                         renewUntilLost(session, lease);
                         session.printer().leaseEnded(lease);
                     }
@@ -136,7 +138,7 @@ record LeaseCommands(CtlContext context) {
 
     private static void renewOnce(CtlSession session, long lease) throws CallFailure, ToolFailure {
         try {
-            session.printer().leaseKeepAlive(KeepAliveResponses.once(session.client(), lease));
+            session.printer().leaseKeepAlive(KeepAliveResponses.renewOnce(session.client(), lease));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -39,7 +39,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
  * how it copes with a load that the user chooses by name.
  */
 record LoadCheckCommands(CtlContext context) {
-    private static final long PERF_NANOS = TimeUnit.SECONDS.toNanos(60);
+    private static final long PERF_DURATION_NANOS = TimeUnit.SECONDS.toNanos(60);
     private static final double SLOWEST_SECONDS_MAX = 0.5;
     private static final double STDDEV_SECONDS_MAX = 0.1;
     private static final double THROUGHPUT_SHARE_MIN = 0.9;
@@ -47,7 +47,7 @@ record LoadCheckCommands(CtlContext context) {
     private static final int PERF_VALUE_BYTES = 1024;
 
     /** Size of a value of {@code datascale}, and of a key without its prefix. */
-    private static final int SCALE_BYTES = 512;
+    private static final int DATASCALE_KEY_OR_VALUE_BYTES = 512;
 
     private static final long SEED = 1;
     private static final int CONNECTIONS_MAX = 16;
@@ -55,10 +55,10 @@ record LoadCheckCommands(CtlContext context) {
     /**
      * One of the workloads that {@code --load} names.
      *
-     * @param size puts per second for {@code perf}, number of keys for {@code datascale}
+     * @param rateOrKeyCount puts per second for {@code perf}, number of keys for {@code datascale}
      * @param clients the number of concurrent clients
      */
-    private record Load(long size, int clients) {}
+    private record Load(long rateOrKeyCount, int clients) {}
 
     Command command() {
         return new Command(
@@ -80,8 +80,8 @@ record LoadCheckCommands(CtlContext context) {
         };
     }
 
-    private static Load load(String name, Load small, Load medium, Load large, Load extraLarge)
-            throws ToolFailure {
+    private static Load chooseLoad(
+            String name, Load small, Load medium, Load large, Load extraLarge) throws ToolFailure {
         return switch (name) {
             case "s", "small" -> small;
             case "m", "medium" -> medium;
@@ -102,14 +102,14 @@ record LoadCheckCommands(CtlContext context) {
 
     private void runPerf(ParsedFlags flags) throws ToolFailure {
         Load load =
-                load(
+                chooseLoad(
                         flags.text("load"),
                         new Load(150, 50),
                         new Load(1000, 200),
                         new Load(8000, 500),
                         new Load(15_000, 1000));
         ByteString value = ByteString.copyFrom(new byte[PERF_VALUE_BYTES]);
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
                     KeyFlags.Range range = requireEmptyRange(flags, session);
@@ -121,14 +121,14 @@ record LoadCheckCommands(CtlContext context) {
                                         range,
                                         load,
                                         /* total= */ Long.MAX_VALUE,
-                                        PERF_NANOS,
-                                        /* perSecond= */ (double) load.size(),
+                                        PERF_DURATION_NANOS,
+                                        /* perSecond= */ (double) load.rateOrKeyCount(),
                                         PERF_KEY_BYTES,
                                         value);
                     } finally {
                         cleanUp(flags, session, range);
                     }
-                    judge(session.console(), outcome, load.size());
+                    judge(session.console(), outcome, load.rateOrKeyCount());
                 });
     }
 
@@ -143,12 +143,12 @@ record LoadCheckCommands(CtlContext context) {
             console.println("FAIL: too many errors");
             isPassed = false;
         }
-        long writes = (long) outcome.perSecond() + 1; // etcdctl adds 1, too
+        long writesPerSecond = (long) outcome.perSecond() + 1; // etcdctl adds 1, too
         if (outcome.perSecond() / targetPerSecond <= THROUGHPUT_SHARE_MIN) {
-            console.println("FAIL: Throughput too low: " + writes + " writes/s");
+            console.println("FAIL: Throughput too low: " + writesPerSecond + " writes/s");
             isPassed = false;
         } else {
-            console.println("PASS: Throughput is " + writes + " writes/s");
+            console.println("PASS: Throughput is " + writesPerSecond + " writes/s");
         }
         double slowest = outcome.latencies().slowestNanos() / 1e9;
         if (slowest > SLOWEST_SECONDS_MAX) {
@@ -182,50 +182,50 @@ record LoadCheckCommands(CtlContext context) {
                         "If no endpoint is provided, localhost will be used. If multiple endpoints"
                                 + " are provided, first endpoint will be used.")
                 .flags(flags("/etcdctl-check-datascale/"))
-                .does(this::runScale);
+                .does(this::runDatascale);
     }
 
-    private void runScale(ParsedFlags flags) throws ToolFailure {
+    private void runDatascale(ParsedFlags flags) throws ToolFailure {
         Load load =
-                load(
+                chooseLoad(
                         flags.text("load"),
                         new Load(10_000, 50),
                         new Load(100_000, 200),
                         new Load(1_000_000, 500),
                         new Load(3_000_000, 1000));
-        byte[] value = new byte[SCALE_BYTES];
+        byte[] value = new byte[DATASCALE_KEY_OR_VALUE_BYTES];
         new Random(SEED).nextBytes(value);
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
                     KeyFlags.Range range = requireEmptyRange(flags, session);
                     Console console = session.console();
                     String endpoint = session.client().settings().endpoints().getFirst();
                     TlsFiles tls = session.client().settings().tls();
-                    double before = ServerMemory.residentBytes(endpoint, tls);
+                    double residentBytesBefore = ServerMemory.residentBytes(endpoint, tls);
                     console.println(
                             String.format(
                                     Locale.ROOT,
                                     "Start data scale check for work load [%d key-value pairs, %d bytes"
                                             + " per key-value, %d concurrent clients].",
-                                    load.size(),
-                                    2 * SCALE_BYTES,
+                                    load.rateOrKeyCount(),
+                                    2 * DATASCALE_KEY_OR_VALUE_BYTES,
                                     load.clients()));
                     console.flush();
                     LoadResult outcome;
-                    double after;
+                    double residentBytesAfter;
                     try {
                         outcome =
                                 runLoad(
                                         session,
                                         range,
                                         load,
-                                        /* total= */ load.size(),
+                                        /* total= */ load.rateOrKeyCount(),
                                         /* durationNanos= */ Long.MAX_VALUE,
                                         /* perSecond= */ 0,
-                                        SCALE_BYTES,
+                                        DATASCALE_KEY_OR_VALUE_BYTES,
                                         ByteString.copyFrom(value));
-                        after = ServerMemory.residentBytes(endpoint, tls);
+                        residentBytesAfter = ServerMemory.residentBytes(endpoint, tls);
                     } finally {
                         cleanUp(flags, session, range);
                     }
@@ -236,7 +236,7 @@ record LoadCheckCommands(CtlContext context) {
                             String.format(
                                     Locale.ROOT,
                                     "PASS: Approximate system memory used : %.2f MB.",
-                                    (after - before) / (1 << 20)));
+                                    (residentBytesAfter - residentBytesBefore) / (1 << 20)));
                 });
     }
 
@@ -253,8 +253,8 @@ record LoadCheckCommands(CtlContext context) {
     private static KeyFlags.Range requireEmptyRange(ParsedFlags flags, CtlSession session)
             throws CallFailure, ToolFailure {
         String prefix = flags.text("prefix");
-        String whole = prefix.endsWith("/") ? prefix : prefix + "/";
-        ByteString key = KeyFlags.bytes(whole);
+        String prefixWithSlash = prefix.endsWith("/") ? prefix : prefix + "/";
+        ByteString key = KeyFlags.bytes(prefixWithSlash);
         KeyFlags.Range range = new KeyFlags.Range(key, KeyBytes.prefixEnd(key));
         RangeRequest request =
                 RangeRequest.newBuilder()
@@ -266,7 +266,7 @@ record LoadCheckCommands(CtlContext context) {
             throw new ToolFailure(
                     ToolFailure.INVALID_INPUT,
                     "prefix %s has keys. Delete with 'etcdctl del --prefix %s' first"
-                            .formatted(GoText.quote(whole), whole));
+                            .formatted(GoText.quote(prefixWithSlash), prefixWithSlash));
         }
         return range;
     }
@@ -289,12 +289,13 @@ record LoadCheckCommands(CtlContext context) {
             ByteString value)
             throws CallFailure {
         List<EtcdClient> connections = new ArrayList<>();
-        // Each put holds the read lock, so none comes after the deletion of the keys.
-        ReadWriteLock puts = new ReentrantReadWriteLock();
+        // Each put holds the read lock. A signal takes the write lock and never releases it, so no
+        // put comes after the deletion of the keys.
+        ReadWriteLock deletionLock = new ReentrantReadWriteLock();
         try (EndSignals.Registration _ =
                 context.signals()
-                        .onEnd(() -> {
-                            puts.writeLock().lock();
+                        .onSignal(() -> {
+                            deletionLock.writeLock().lock();
                             try {
                                 delete(session, range);
                             } catch (CallFailure e) {
@@ -311,13 +312,13 @@ record LoadCheckCommands(CtlContext context) {
                                         .setKey(key(range.key(), number, keyBytes))
                                         .setValue(value)
                                         .build();
-                        puts.readLock().lock();
+                        deletionLock.readLock().lock();
                         try {
                             connections
                                     .get(client % connections.size())
                                     .call(KVGrpc.getPutMethod(), request, /* deadline= */ null);
                         } finally {
-                            puts.readLock().unlock();
+                            deletionLock.readLock().unlock();
                         }
                     };
             Clock clock = new SystemClock();
@@ -335,13 +336,13 @@ record LoadCheckCommands(CtlContext context) {
     }
 
     /**
-     * Returns the prefix, followed by the number in decimal, padded on the left with zero bytes to
-     * a length of {@code bytes}.
+     * Returns the prefix, followed by the number in decimal. The number is padded on the left with
+     * zero bytes to {@code suffixLength}.
      */
-    private static ByteString key(ByteString prefix, long number, int bytes) {
-        byte[] text = new byte[bytes];
+    private static ByteString key(ByteString prefix, long number, int suffixLength) {
+        byte[] text = new byte[suffixLength];
         byte[] digits = Long.toString(number).getBytes(StandardCharsets.US_ASCII);
-        System.arraycopy(digits, 0, text, bytes - digits.length, digits.length);
+        System.arraycopy(digits, 0, text, suffixLength - digits.length, digits.length);
         return prefix.concat(ByteString.copyFrom(text));
     }
 

@@ -21,7 +21,7 @@ import java.util.concurrent.Semaphore;
  * The command {@code lock}: holds a lock while a program runs, or until the user ends the command.
  */
 record LockCommand(CtlContext context) {
-    /** The exit code with which etcdctl ends if a signal has ended the user's program. */
+    /** etcdctl's exit code if a signal has killed the user's program. */
     private static final int SIGNALLED_CODE = 255;
 
     Command command() {
@@ -33,10 +33,10 @@ record LockCommand(CtlContext context) {
     private void run(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.isEmpty()) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "lock takes a lock name argument and an optional command to execute");
         }
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
                     try (LeaseSession lease =
@@ -51,11 +51,12 @@ record LockCommand(CtlContext context) {
         ContenderQueue<CallFailure> queue =
                 QueueStore.queue(session.client(), KeyFlags.bytes(words.getFirst()));
         ContenderQueue.Place place = queue.enter(lease.lease(), ByteString.EMPTY).place();
-        // A signal needs this permit to release the lock. The main thread takes it before it runs
-        // the program, so that the program keeps the lock until it ends.
+        // The signal handler releases the lock only after it has acquired this permit. The main
+        // thread takes the permit before it runs the program, so the lock is held until the program
+        // ends.
         Semaphore releasePermit = new Semaphore(1);
         try (EndSignals.Registration _ =
-                context.signals().onEnd(() -> leaveOnSignal(queue, place, releasePermit))) {
+                context.signals().onSignal(() -> leaveOnSignal(queue, place, releasePermit))) {
             // Wait for the lock. The result is null if this client has lost its place in the queue.
             RangeResponse ownKey = queue.awaitTurn(place);
             if (ownKey == null) {
@@ -108,14 +109,16 @@ record LockCommand(CtlContext context) {
         variables.put("ETCD_LOCK_REV", Long.toString(ownKey.getHeader().getRevision()));
         // Inherited variables take precedence.
         variables.keySet().removeAll(context.environment().keySet());
-        ChildProcess.End end;
+        ChildProcess.ExitStatus exitStatus;
         try {
-            end = new ChildProcess(program, variables).run(session.console());
+            exitStatus = new ChildProcess(program, variables).run(session.console());
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
-        if (!end.isSuccess()) {
-            throw new ToolFailure(end.isSignalled() ? SIGNALLED_CODE : end.exitCode(), end.text());
+        if (!exitStatus.isSuccess()) {
+            throw new ToolFailure(
+                    exitStatus.isSignalled() ? SIGNALLED_CODE : exitStatus.exitCode(),
+                    exitStatus.text());
         }
     }
 }

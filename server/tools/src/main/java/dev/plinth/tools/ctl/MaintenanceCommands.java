@@ -42,25 +42,28 @@ record MaintenanceCommands(CtlContext context) {
 
     private void listAlarms(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("alarm list command accepts no arguments");
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
-                    session.printer().alarms(alarms(session));
-                    MainStoreNote.after(session.client(), session.console(), MainStoreNote.STATUS);
+                    session.printer().alarms(fetchAlarms(session));
+                    MainStoreNote.printForCluster(
+                            session.client(),
+                            session.console(),
+                            MainStoreNote.ADVICE_KEYSPACE_STATUS);
                 });
     }
 
-    private static AlarmResponse alarms(CtlSession session) throws CallFailure {
+    private static AlarmResponse fetchAlarms(CtlSession session) throws CallFailure {
         return session.call(MaintenanceGrpc.getAlarmMethod(), AlarmRequest.getDefaultInstance());
     }
 
     private void disarm(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("alarm disarm command accepts no arguments");
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     AlarmResponse.Builder disarmed = AlarmResponse.newBuilder();
-                    for (AlarmMember alarm : alarms(session).getAlarmsList()) {
+                    for (AlarmMember alarm : fetchAlarms(session).getAlarmsList()) {
                         AlarmRequest request =
                                 AlarmRequest.newBuilder()
                                         .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
@@ -72,7 +75,7 @@ record MaintenanceCommands(CtlContext context) {
                                         .getAlarmsList());
                     }
                     session.printer().alarms(disarmed.build());
-                    MainStoreNote.after(
+                    MainStoreNote.printForCluster(
                             session.client(),
                             session.console(),
                             "For one of them, run plinth ctl keyspace disarm NAME.");
@@ -92,7 +95,7 @@ record MaintenanceCommands(CtlContext context) {
     private void runDefrag(ParsedFlags flags) throws ToolFailure {
         ClientSettings settings = context.settings(flags);
         context.output(flags); // refuses an unknown --write-out, though no result uses it
-        context.signals().endAtOnce();
+        context.signals().exitImmediatelyOnSignal();
         boolean isFailed = false;
         MainStoreNote keyspacesNote = new MainStoreNote();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {
@@ -107,24 +110,24 @@ record MaintenanceCommands(CtlContext context) {
                 context.console()
                         .println(
                                 "Finished defragmenting etcd member[%s]. took %s"
-                                        .formatted(endpoint, since(start)));
+                                        .formatted(endpoint, formatElapsed(start)));
                 context.console().flush();
-                var _ = keyspacesNote.ask(client);
+                var _ = keyspacesNote.fetchStatus(client);
             } catch (CallFailure e) {
                 context.console()
                         .error(
                                 "Failed to defragment etcd member[%s]. took %s. (%s)"
-                                        .formatted(endpoint, since(start), e.text()));
+                                        .formatted(endpoint, formatElapsed(start), e.text()));
                 isFailed = true;
             }
         }
-        keyspacesNote.print(context.console(), MainStoreNote.ENDPOINTS);
+        keyspacesNote.printIfNeeded(context.console(), MainStoreNote.ADVICE_ENDPOINTS);
         if (isFailed) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
     }
 
-    private static String since(long startNanos) {
+    private static String formatElapsed(long startNanos) {
         return GoDuration.format(System.nanoTime() - startNanos);
     }
 
@@ -145,21 +148,21 @@ record MaintenanceCommands(CtlContext context) {
                             flags.onlyArgument("move-leader command needs 1 argument"),
                             /* base= */ 16);
         } catch (CommandFailure e) {
-            throw ToolFailure.arguments(String.valueOf(e.getMessage()));
+            throw ToolFailure.badArguments(String.valueOf(e.getMessage()));
         }
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     for (String endpoint : session.client().settings().endpoints()) {
-                        ClientSettings one =
+                        ClientSettings endpointSettings =
                                 session.client().settings().withEndpoints(List.of(endpoint));
-                        try (EtcdClient client = EtcdClient.connect(one)) {
-                            if (moveFrom(session, client, target)) {
+                        try (EtcdClient client = EtcdClient.connect(endpointSettings)) {
+                            if (transferIfLeader(session, client, target)) {
                                 return;
                             }
                         }
                     }
-                    throw ToolFailure.arguments(
+                    throw ToolFailure.badArguments(
                             "no leader endpoint given at ["
                                     + String.join(" ", session.client().settings().endpoints())
                                     + "]");
@@ -167,29 +170,29 @@ record MaintenanceCommands(CtlContext context) {
     }
 
     /** Asks a member to transfer its leadership. Returns false if it does not lead. */
-    private static boolean moveFrom(CtlSession session, EtcdClient client, long target)
+    private static boolean transferIfLeader(CtlSession session, EtcdClient client, long target)
             throws CallFailure, ToolFailure {
         StatusResponse status =
                 client.call(
                         MaintenanceGrpc.getStatusMethod(),
                         StatusRequest.getDefaultInstance(),
                         session.deadline());
-        long self = status.getHeader().getMemberId();
-        if (status.getLeader() != self) {
+        long memberId = status.getHeader().getMemberId();
+        if (status.getLeader() != memberId) {
             return false;
         }
         MoveLeaderRequest request = MoveLeaderRequest.newBuilder().setTargetID(target).build();
         session.printer()
                 .moveLeader(
-                        self,
+                        memberId,
                         target,
                         client.call(
                                 MaintenanceGrpc.getMoveLeaderMethod(),
                                 request,
                                 session.deadline()));
         MainStoreNote keyspacesNote = new MainStoreNote();
-        var _ = keyspacesNote.read(status);
-        keyspacesNote.print(
+        var _ = keyspacesNote.recordKeyspaceCount(status);
+        keyspacesNote.printIfNeeded(
                 session.console(), "Their leaders spread over the members by themselves.");
         return true;
     }
@@ -208,17 +211,17 @@ record MaintenanceCommands(CtlContext context) {
         // An upgrade uses the Downgrade call, with an action that only Plinth knows.
         DowngradeRequest request =
                 DowngradeRequest.newBuilder()
-                        .setActionValue(Upgrades.ACTION)
-                        .setVersion(target(flags))
+                        .setActionValue(Upgrades.UPGRADE_ACTION)
+                        .setVersion(targetVersion(flags))
                         .build();
-        String minor = request.getVersion().replaceFirst("v?(\\d+\\.\\d+).*", "$1");
-        context.connected(
+        String majorMinor = request.getVersion().replaceFirst("v?(\\d+\\.\\d+).*", "$1");
+        context.runUnary(
                 flags,
                 session -> {
                     try {
                         session.printer()
                                 .upgrade(
-                                        minor,
+                                        majorMinor,
                                         session.call(
                                                 MaintenanceGrpc.getDowngradeMethod(), request));
                     } catch (CallFailure e) {
@@ -250,7 +253,7 @@ record MaintenanceCommands(CtlContext context) {
                                         callDowngrade(
                                                 flags,
                                                 DowngradeRequest.DowngradeAction.ENABLE,
-                                                target(flags))),
+                                                targetVersion(flags))),
                         new Command(
                                         "validate <TARGET_VERSION>",
                                         "Validate downgrade capability before starting downgrade")
@@ -258,15 +261,15 @@ record MaintenanceCommands(CtlContext context) {
                                         callDowngrade(
                                                 flags,
                                                 DowngradeRequest.DowngradeAction.VALIDATE,
-                                                target(flags))));
+                                                targetVersion(flags))));
     }
 
-    private static String target(ParsedFlags flags) throws ToolFailure {
+    private static String targetVersion(ParsedFlags flags) throws ToolFailure {
         if (flags.arguments().isEmpty()) {
-            throw ToolFailure.arguments("TARGET_VERSION not provided");
+            throw ToolFailure.badArguments("TARGET_VERSION not provided");
         }
         if (flags.arguments().size() > 1) {
-            throw ToolFailure.arguments("too many arguments");
+            throw ToolFailure.badArguments("too many arguments");
         }
         return flags.arguments().getFirst();
     }
@@ -276,7 +279,7 @@ record MaintenanceCommands(CtlContext context) {
             throws ToolFailure {
         DowngradeRequest request =
                 DowngradeRequest.newBuilder().setAction(action).setVersion(version).build();
-        context.connected(
+        context.runUnary(
                 flags,
                 session ->
                         session.printer()

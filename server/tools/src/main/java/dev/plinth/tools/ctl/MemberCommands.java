@@ -70,8 +70,8 @@ record MemberCommands(CtlContext context) {
     }
 
     private void list(ParsedFlags flags) throws ToolFailure {
-        // etcdctl has a mistake that this copies: its message always shows "l", the default, and
-        // not what the user typed.
+        // The error message always shows "l", the default, and not what the user typed. This copies
+        // a mistake of etcdctl.
         boolean isSerializable =
                 switch (flags.text("consistency")) {
                     case "s" -> true;
@@ -80,13 +80,14 @@ record MemberCommands(CtlContext context) {
                 };
         MemberListRequest request =
                 MemberListRequest.newBuilder().setLinearizable(!isSerializable).build();
-        context.call(flags, ClusterGrpc.getMemberListMethod(), request, Printer::memberList);
+        context.callAndPrint(
+                flags, ClusterGrpc.getMemberListMethod(), request, Printer::memberList);
     }
 
     private void add(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.isEmpty()) {
-            throw ToolFailure.arguments("member name not provided");
+            throw ToolFailure.badArguments("member name not provided");
         }
         if (words.size() > 1) {
             StringBuilder message = new StringBuilder("too many arguments");
@@ -95,31 +96,31 @@ record MemberCommands(CtlContext context) {
                     message.append(", did you mean --peer-urls=").append(word);
                 }
             }
-            throw ToolFailure.arguments(message.toString());
+            throw ToolFailure.badArguments(message.toString());
         }
-        String text = flags.text("peer-urls");
-        if (text.isEmpty()) {
-            throw ToolFailure.arguments("member peer urls not provided");
+        String peerUrls = flags.text("peer-urls");
+        if (peerUrls.isEmpty()) {
+            throw ToolFailure.badArguments("member peer urls not provided");
         }
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     MemberAddRequest request =
                             MemberAddRequest.newBuilder()
-                                    .addAllPeerURLs(urls(text))
+                                    .addAllPeerURLs(parseUrls(peerUrls))
                                     .setIsLearner(flags.isOn("learner"))
                                     .build();
                     MemberAddResponse response =
                             session.call(ClusterGrpc.getMemberAddMethod(), request);
                     session.printer().memberAdd(response);
                     if (session.printer().isForPeople()) {
-                        printSettings(session.console(), words.getFirst(), text, response);
+                        printSettings(session.console(), words.getFirst(), peerUrls, response);
                     }
                 });
     }
 
     /** Splits the flag's value into URLs. Fails if one is invalid. */
-    private static List<String> urls(String text) throws ToolFailure {
+    private static List<String> parseUrls(String text) throws ToolFailure {
         List<String> urls = List.of(text.split(",", -1));
         try {
             urls.forEach(ListenUrl::parse);
@@ -147,13 +148,13 @@ record MemberCommands(CtlContext context) {
     }
 
     private static long memberIdArgument(ParsedFlags flags) throws ToolFailure {
-        return Numbers.member(flags.onlyArgument("member ID is not provided"));
+        return Numbers.parseMemberId(flags.onlyArgument("member ID is not provided"));
     }
 
     private void remove(ParsedFlags flags) throws ToolFailure {
         long id = memberIdArgument(flags);
         MemberRemoveRequest request = MemberRemoveRequest.newBuilder().setID(id).build();
-        context.call(
+        context.callAndPrint(
                 flags,
                 ClusterGrpc.getMemberRemoveMethod(),
                 request,
@@ -163,7 +164,7 @@ record MemberCommands(CtlContext context) {
     private void promote(ParsedFlags flags) throws ToolFailure {
         long id = memberIdArgument(flags);
         MemberPromoteRequest request = MemberPromoteRequest.newBuilder().setID(id).build();
-        context.call(
+        context.callAndPrint(
                 flags,
                 ClusterGrpc.getMemberPromoteMethod(),
                 request,
@@ -172,17 +173,17 @@ record MemberCommands(CtlContext context) {
 
     private void update(ParsedFlags flags) throws ToolFailure {
         long id = memberIdArgument(flags);
-        String text = flags.text("peer-urls");
-        if (text.isEmpty()) {
-            throw ToolFailure.arguments("member peer urls not provided");
+        String peerUrls = flags.text("peer-urls");
+        if (peerUrls.isEmpty()) {
+            throw ToolFailure.badArguments("member peer urls not provided");
         }
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     MemberUpdateRequest request =
                             MemberUpdateRequest.newBuilder()
                                     .setID(id)
-                                    .addAllPeerURLs(urls(text))
+                                    .addAllPeerURLs(parseUrls(peerUrls))
                                     .build();
                     session.printer()
                             .memberUpdate(

@@ -35,7 +35,7 @@ import java.util.concurrent.TimeUnit;
  */
 record MirrorCommand(CtlContext context) {
     private static final int PAGE_KEYS = 1000;
-    private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long REPORT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     Command command() {
         return new Command(
@@ -84,21 +84,21 @@ record MirrorCommand(CtlContext context) {
     private void run(ParsedFlags flags) throws ToolFailure {
         String endpoint = flags.onlyArgument("make-mirror takes one destination argument");
         if (flags.isOn("no-dest-prefix") && !flags.text("dest-prefix").isEmpty()) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose"
                             + " one");
         }
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
-                    try (EtcdClient destination = destination(endpoint, flags, session)) {
-                        context.signals().endAtOnce();
+                    try (EtcdClient destination = connectToDestination(endpoint, flags, session)) {
+                        context.signals().exitImmediatelyOnSignal();
                         new Mirror(session, destination, flags).run();
                     }
                 });
     }
 
-    private EtcdClient destination(String endpoint, ParsedFlags flags, CtlSession session)
+    private EtcdClient connectToDestination(String endpoint, ParsedFlags flags, CtlSession session)
             throws ToolFailure, CallFailure {
         TlsFiles tls = GlobalFlags.tls(flags, "dest-");
         try {
@@ -122,14 +122,17 @@ record MirrorCommand(CtlContext context) {
         private final CtlSession source;
         private final EtcdClient destination;
         private final ByteString prefix;
-        private final ByteString newPrefix;
+        private final ByteString destinationPrefix;
 
-        /** The destination has all changes up to this revision. 0 to copy all keys first. */
-        private final long copiedRevision;
+        /**
+         * At the start, the destination has all changes up to this revision. 0 to copy all keys
+         * first.
+         */
+        private final long resumeAfterRevision;
 
         private final int operationsMax;
         private long copiedCount;
-        private long reportAtNanos = System.nanoTime() + REPORT_NANOS;
+        private long reportAtNanos = System.nanoTime() + REPORT_INTERVAL_NANOS;
 
         Mirror(CtlSession source, EtcdClient destination, ParsedFlags flags) {
             this.source = source;
@@ -138,17 +141,17 @@ record MirrorCommand(CtlContext context) {
             // Keep the prefix unless a flag changes it. This differs from etcdctl, which drops the
             // prefix with --rev, and so overwrites other keys.
             String destPrefix = flags.text("dest-prefix");
-            this.newPrefix =
+            this.destinationPrefix =
                     destPrefix.isEmpty() && !flags.isOn("no-dest-prefix")
                             ? prefix
                             : KeyFlags.bytes(destPrefix);
             // --rev is the first revision to copy.
-            this.copiedRevision = Math.max(0, flags.number("rev") - 1);
+            this.resumeAfterRevision = Math.max(0, flags.number("rev") - 1);
             this.operationsMax = Math.clamp(flags.number("max-txn-ops"), 1, 1 << 20);
         }
 
         void run() throws CallFailure, ToolFailure, InterruptedException {
-            long revision = copiedRevision == 0 ? copyAllKeys() : copiedRevision;
+            long revision = resumeAfterRevision == 0 ? copyAllKeys() : resumeAfterRevision;
             KeyFlags.Range range = range();
             WatchCreateRequest request =
                     WatchCreateRequest.newBuilder()
@@ -166,7 +169,7 @@ record MirrorCommand(CtlContext context) {
                                     Math.max(0, reportAtNanos - System.nanoTime()),
                                     TimeUnit.NANOSECONDS);
                     switch (update) {
-                        case WatchUpdate.Received received -> follow(received.response());
+                        case WatchUpdate.Received received -> copyEvents(received.response());
                         case WatchUpdate.Ended ended -> throw ToolFailure.error(ended.reason());
                         case null -> {} // nothing has changed, but a report is due
                     }
@@ -197,7 +200,7 @@ record MirrorCommand(CtlContext context) {
                     page.setRevision(response.getHeader().getRevision());
                 }
                 for (KeyValue pair : response.getKvsList()) {
-                    destination.call(KVGrpc.getPutMethod(), put(pair), /* deadline= */ null);
+                    destination.call(KVGrpc.getPutMethod(), putRequest(pair), /* deadline= */ null);
                     copiedCount++;
                     reportIfDue();
                 }
@@ -210,22 +213,24 @@ record MirrorCommand(CtlContext context) {
             return page.getRevision();
         }
 
-        private PutRequest put(KeyValue pair) {
+        private PutRequest putRequest(KeyValue pair) {
             return PutRequest.newBuilder()
-                    .setKey(renamed(pair.getKey()))
+                    .setKey(destinationKey(pair.getKey()))
                     .setValue(pair.getValue())
                     .build();
         }
 
         /** Replaces the source's prefix in a key with the destination's. */
-        private ByteString renamed(ByteString key) {
-            return key.startsWith(prefix) ? newPrefix.concat(key.substring(prefix.size())) : key;
+        private ByteString destinationKey(ByteString key) {
+            return key.startsWith(prefix)
+                    ? destinationPrefix.concat(key.substring(prefix.size()))
+                    : key;
         }
 
         /**
          * Copies each revision's events in one transaction, or in several if there are too many.
          */
-        private void follow(WatchResponse response) throws CallFailure {
+        private void copyEvents(WatchResponse response) throws CallFailure {
             TxnRequest.Builder txn = TxnRequest.newBuilder();
             long lastRevision = 0;
             for (Event event : response.getEventsList()) {
@@ -244,12 +249,12 @@ record MirrorCommand(CtlContext context) {
         private RequestOp operation(Event event) {
             RequestOp.Builder operation = RequestOp.newBuilder();
             return switch (event.getType()) {
-                case PUT -> operation.setRequestPut(put(event.getKv())).build();
+                case PUT -> operation.setRequestPut(putRequest(event.getKv())).build();
                 case DELETE, UNRECOGNIZED -> // the protocol has no third type
                         operation
                                 .setRequestDeleteRange(
                                         DeleteRangeRequest.newBuilder()
-                                                .setKey(renamed(event.getKv().getKey())))
+                                                .setKey(destinationKey(event.getKv().getKey())))
                                 .build();
             };
         }
@@ -265,7 +270,7 @@ record MirrorCommand(CtlContext context) {
         /** Prints the number of keys and events copied so far, every 30 seconds. */
         private void reportIfDue() {
             if (System.nanoTime() - reportAtNanos >= 0) {
-                reportAtNanos += REPORT_NANOS;
+                reportAtNanos += REPORT_INTERVAL_NANOS;
                 source.console().println(Long.toString(copiedCount));
                 source.console().flush();
             }

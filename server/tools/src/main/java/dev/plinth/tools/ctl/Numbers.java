@@ -13,35 +13,36 @@ final class Numbers {
      *
      * @param messageFormat the message of a failure; its {@code %s} becomes the reason
      */
-    static long lease(String text, String messageFormat) throws ToolFailure {
+    static long parseLeaseId(String text, String messageFormat) throws ToolFailure {
         try {
             return GoNumbers.parseInt(text, 16);
         } catch (CommandFailure e) {
-            throw ToolFailure.arguments(messageFormat.formatted(e.getMessage()));
+            throw ToolFailure.badArguments(messageFormat.formatted(e.getMessage()));
         }
     }
 
     /**
-     * Parses the lease id in a comparison of {@code ctl txn}. It is decimal unless it looks like
-     * those that {@code lease grant} prints: with a letter, or padded with zeros to 16 digits.
+     * Parses the lease id in a comparison of {@code ctl txn}. It is read as hexadecimal if it looks
+     * like the output of {@code lease grant}: it has a letter, or is padded with zeros to 16
+     * digits. Otherwise it is decimal.
      */
-    static long comparedLease(String text) throws CommandFailure {
+    static long parseLeaseIdInCompare(String text) throws CommandFailure {
         return GoNumbers.parseInt(
                 text, text.matches("\\d*[a-fA-F]\\p{XDigit}*|0\\d{15}") ? 16 : 10);
     }
 
     /** Parses a member id in hexadecimal. */
-    static long member(String text) throws ToolFailure {
+    static long parseMemberId(String text) throws ToolFailure {
         try {
             return GoNumbers.parseUint(text, 16);
         } catch (CommandFailure e) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "bad member ID arg (" + e.getMessage() + "), expecting ID in Hex");
         }
     }
 
     /** Parses a decimal number, which may have a sign. */
-    static long decimal(String text) throws CommandFailure {
+    static long parseDecimal(String text) throws CommandFailure {
         return GoNumbers.parseInt(text, 10);
     }
 }

@@ -58,22 +58,21 @@ record RoleCommand(CtlContext context) {
     private void add(ParsedFlags flags) throws ToolFailure {
         String role = roleArgument(flags);
         AuthRoleAddRequest request = AuthRoleAddRequest.newBuilder().setName(role).build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags, AuthGrpc.getRoleAddMethod(), request, "Role " + role + " created");
     }
 
     private void delete(ParsedFlags flags) throws ToolFailure {
         String role = roleArgument(flags);
         AuthRoleDeleteRequest request = AuthRoleDeleteRequest.newBuilder().setRole(role).build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags, AuthGrpc.getRoleDeleteMethod(), request, "Role " + role + " deleted");
     }
 
     private void get(ParsedFlags flags) throws ToolFailure {
         String role = roleArgument(flags);
         AuthRoleGetRequest request = AuthRoleGetRequest.newBuilder().setRole(role).build();
-        // A patient call has no time limit.
-        context.patientCall(
+        context.callAndPrintWithoutDeadline(
                 flags,
                 AuthGrpc.getRoleGetMethod(),
                 request,
@@ -82,7 +81,7 @@ record RoleCommand(CtlContext context) {
 
     private void list(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("role list command requires no arguments");
-        context.patientCall(
+        context.callAndPrintWithoutDeadline(
                 flags,
                 AuthGrpc.getRoleListMethod(),
                 AuthRoleListRequest.getDefaultInstance(),
@@ -99,11 +98,11 @@ record RoleCommand(CtlContext context) {
         boolean isPrefix = flags.isOn("prefix");
         boolean isFromKey = flags.isOn("from-key");
         if (isPrefix && isFromKey) {
-            throw ToolFailure.arguments("--from-key and --prefix flags are mutually exclusive");
+            throw ToolFailure.badArguments("--from-key and --prefix flags are mutually exclusive");
         }
         if (keys.size() > 1) {
             if (isPrefix || isFromKey) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "unexpected endkey argument with --%s flag"
                                 .formatted(isPrefix ? "prefix" : "from-key"));
             }
@@ -119,7 +118,7 @@ record RoleCommand(CtlContext context) {
     private void grant(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.size() < 3 || words.size() > 4) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "role grant command requires role name, permission type, and key [endkey] as"
                             + " its argument");
         }
@@ -130,7 +129,8 @@ record RoleCommand(CtlContext context) {
                     case "WRITE" -> Permission.Type.WRITE;
                     case "READWRITE" -> Permission.Type.READWRITE;
                     default ->
-                            throw ToolFailure.arguments("invalid permission type: " + words.get(1));
+                            throw ToolFailure.badArguments(
+                                    "invalid permission type: " + words.get(1));
                 };
         AuthRoleGrantPermissionRequest request =
                 AuthRoleGrantPermissionRequest.newBuilder()
@@ -141,7 +141,7 @@ record RoleCommand(CtlContext context) {
                                         .setKey(range.key())
                                         .setRangeEnd(range.end()))
                         .build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags,
                 AuthGrpc.getRoleGrantPermissionMethod(),
                 request,
@@ -151,7 +151,7 @@ record RoleCommand(CtlContext context) {
     private void revoke(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.size() < 2 || words.size() > 3) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "role revoke-permission command requires role name and key [endkey] as its"
                             + " argument");
         }
@@ -162,7 +162,7 @@ record RoleCommand(CtlContext context) {
                         .setKey(range.key())
                         .setRangeEnd(range.end())
                         .build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags,
                 AuthGrpc.getRoleRevokePermissionMethod(),
                 request,

@@ -2,7 +2,7 @@ package dev.plinth.tools.ctl;
 
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.tools.client.PageConnection;
+import dev.plinth.tools.client.HttpPageReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +21,7 @@ final class ServerMemory {
      */
     static double residentBytes(String endpoint, @Nullable TlsFiles tls) throws ToolFailure {
         try {
-            byte[] page = PageConnection.read(endpoint, "/metrics", tls, TIMEOUT_MILLIS);
+            byte[] page = HttpPageReader.read(endpoint, "/metrics", tls, TIMEOUT_MILLIS);
             for (String line : new String(page, StandardCharsets.UTF_8).split("\n")) {
                 if (line.startsWith(METRIC)) {
                     return Double.parseDouble(line.substring(METRIC.length()).strip());

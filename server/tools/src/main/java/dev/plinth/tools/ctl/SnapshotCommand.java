@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 record SnapshotCommand(CtlContext context) {
     /** The size of every page, and so of every database, is a multiple of this. */
-    private static final int PAGE_GRAIN_BYTES = 512;
+    private static final int PAGE_ALIGNMENT_BYTES = 512;
 
     private static final int CHECKSUM_BYTES = 32;
 
@@ -44,9 +44,9 @@ record SnapshotCommand(CtlContext context) {
                                         Flag.bool(
                                                 "all-stores",
                                                 "save the main store and all keyspaces in one zip file (not a flag of etcdctl)"))
-                                .does(this::save),
-                        moved("status"),
-                        moved(
+                                .does(this::runSave),
+                        movedCommand("status"),
+                        movedCommand(
                                 "restore",
                                 Flag.text("data-dir", "", ""),
                                 Flag.text("wal-dir", "", ""),
@@ -62,12 +62,12 @@ record SnapshotCommand(CtlContext context) {
      * names the replacement. In contrast, etcdctl 3.7 prints the help of "snapshot" and succeeds,
      * so that a script believes that it has checked or restored a backup.
      */
-    private static Command moved(String name, Flag... flags) {
+    private static Command movedCommand(String name, Flag... flags) {
         return new Command(name, "")
                 .hidden()
                 .flags(flags)
                 .does(_ -> {
-                    throw ToolFailure.arguments(
+                    throw ToolFailure.badArguments(
                             "\"snapshot %s\" works on files: use \"etcdutl snapshot %s\" or \"plinth"
                                             .formatted(name, name)
                                     + " util snapshot "
@@ -76,9 +76,9 @@ record SnapshotCommand(CtlContext context) {
                 });
     }
 
-    private void save(ParsedFlags flags) throws ToolFailure {
+    private void runSave(ParsedFlags flags) throws ToolFailure {
         String name = flags.onlyArgument("snapshot save expects one argument <filename>");
-        context.streaming(
+        context.runStreaming(
                 flags,
                 session -> {
                     List<String> endpoints = session.client().settings().endpoints();
@@ -89,15 +89,15 @@ record SnapshotCommand(CtlContext context) {
                                         + "]");
                     }
                     // The default timeout of a call is too short for a large database.
-                    boolean isLimited = flags.isSet("command-timeout");
-                    Deadline deadline = isLimited ? session.deadline() : null;
+                    boolean hasExplicitTimeout = flags.isSet("command-timeout");
+                    Deadline deadline = hasExplicitTimeout ? session.deadline() : null;
                     String version;
                     try {
                         if (flags.isOn("all-stores")) {
-                            saveAll(flags, session, name, deadline);
+                            saveAllStores(flags, session, name, deadline);
                             return;
                         }
-                        version = save(session, name, deadline);
+                        version = saveToFile(session, name, deadline);
                     } catch (CallFailure e) {
                         throw snapshotFailure(e.text());
                     } catch (IOException e) {
@@ -115,7 +115,7 @@ record SnapshotCommand(CtlContext context) {
                 });
     }
 
-    private void saveAll(
+    private void saveAllStores(
             ParsedFlags flags, CtlSession session, String name, @Nullable Deadline deadline)
             throws CallFailure, IOException, ToolFailure {
         Invocation invocation =
@@ -125,13 +125,14 @@ record SnapshotCommand(CtlContext context) {
                         session.client().settings(),
                         context.environment(),
                         context.directory(),
-                        /* name= */ "");
-        AllStoresSaver.Saved saved =
+                        /* keyspaceName= */ "");
+        AllStoresSaver.SaveResult saved =
                 new AllStoresSaver(invocation).save(name, out -> receive(session, out, deadline));
         session.console().println("Snapshot saved at " + saved.file());
-        if (!saved.failed().isEmpty()) {
+        if (!saved.failedKeyspaces().isEmpty()) {
             throw ToolFailure.error(
-                    "the file lacks these keyspaces: " + String.join(", ", saved.failed()));
+                    "the file lacks these keyspaces: "
+                            + String.join(", ", saved.failedKeyspaces()));
         }
     }
 
@@ -146,7 +147,7 @@ record SnapshotCommand(CtlContext context) {
      * Saves a snapshot in the file {@code name}. Returns the version of the server; empty if the
      * server does not send it.
      */
-    private String save(CtlSession session, String name, @Nullable Deadline deadline)
+    private String saveToFile(CtlSession session, String name, @Nullable Deadline deadline)
             throws CallFailure, IOException {
         try (SnapshotFile file = new SnapshotFile(context.directory(), name)) {
             String version = receive(session, Channels.newOutputStream(file.channel()), deadline);
@@ -165,7 +166,7 @@ record SnapshotCommand(CtlContext context) {
         AtomicReference<String> version = new AtomicReference<>("");
         AtomicLong bytes = new AtomicLong();
         try (WorkProgress progress = WorkProgress.ofBytes(session.console(), "snapshot")) {
-            EtcdClient.Reader<SnapshotResponse, IOException> writer =
+            EtcdClient.ResponseConsumer<SnapshotResponse, IOException> writer =
                     part -> {
                         part.getBlob().writeTo(file);
                         long done = bytes.addAndGet(part.getBlob().size());
@@ -177,7 +178,7 @@ record SnapshotCommand(CtlContext context) {
             SnapshotRequest request = SnapshotRequest.getDefaultInstance();
             session.client().stream(MaintenanceGrpc.getSnapshotMethod(), request, deadline, writer);
         }
-        if (bytes.get() % PAGE_GRAIN_BYTES != CHECKSUM_BYTES) {
+        if (bytes.get() % PAGE_ALIGNMENT_BYTES != CHECKSUM_BYTES) {
             throw new IOException("sha256 checksum not found [bytes: " + bytes + "]");
         }
         return version.get();

@@ -25,27 +25,28 @@ final class TlsFileCheck {
      * Fails if a file cannot be read or is damaged, or if the key does not belong to the
      * certificate. An empty path means that there is no file.
      */
-    static void require(String certificate, String key, String authorities) throws ToolFailure {
-        byte[] certificatePem = read(certificate);
-        byte[] keyPem = read(key);
-        byte[] authoritiesPem = read(authorities);
+    static void requireValid(String certificateFile, String keyFile, String caFile)
+            throws ToolFailure {
+        byte[] certificatePem = read(certificateFile);
+        byte[] keyPem = read(keyFile);
+        byte[] authoritiesPem = read(caFile);
         try {
-            if (!certificate.isEmpty()) {
-                requirePem(certificate, certificatePem, "certificate");
-                requirePem(key, keyPem, "key");
+            if (!certificateFile.isEmpty()) {
+                requirePem(certificateFile, certificatePem, "certificate");
+                requirePem(keyFile, keyPem, "key");
                 var _ =
                         Identity.parse(
-                                Path.of(certificate),
+                                Path.of(certificateFile),
                                 certificatePem,
-                                Path.of(key),
+                                Path.of(keyFile),
                                 keyPem,
-                                NativeTls::accepts);
+                                NativeTls::confirmsKeyMatch);
             }
-            if (!authorities.isEmpty()) {
-                var _ = Authorities.parse(Path.of(authorities), authoritiesPem);
+            if (!caFile.isEmpty()) {
+                var _ = Authorities.parse(Path.of(caFile), authoritiesPem);
             }
         } catch (GeneralSecurityException e) {
-            throw ToolFailure.arguments(String.valueOf(e.getMessage()));
+            throw ToolFailure.badArguments(String.valueOf(e.getMessage()));
         }
     }
 
@@ -58,13 +59,13 @@ final class TlsFileCheck {
             return CredentialFiles.readOnce(path);
         } catch (IOException e) {
             String operation = Files.isDirectory(path) ? "read" : "open";
-            throw ToolFailure.arguments(FileErrors.text(operation, path, e));
+            throw ToolFailure.badArguments(FileErrors.text(operation, path, e));
         }
     }
 
     private static void requirePem(String file, byte[] content, String kind) throws ToolFailure {
         if (!new String(content, ISO_8859_1).contains("-----BEGIN ")) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "tls: failed to find any PEM data in " + kind + " input " + file);
         }
     }

@@ -1,7 +1,7 @@
 package dev.plinth.tools.ctl;
 
 import dev.plinth.cli.Console;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.server.x509.Authorities;
@@ -61,28 +61,28 @@ public final class TrainingRun {
         JdkSettings.apply();
         FreePorts ports = FreePorts.reserve(3);
         String endpoint = "127.0.0.1:" + ports.get(0);
-        String secure = "https://127.0.0.1:" + ports.get(2);
+        String tlsEndpoint = "https://127.0.0.1:" + ports.get(2);
         List<String> tls =
                 List.of(
                         "--cacert=" + arguments[1],
                         "--cert=" + arguments[1],
                         "--key=" + arguments[2]);
         Process server =
-                startServer(arguments, endpoint, secure, "http://127.0.0.1:" + ports.get(1));
-        int code = 0;
+                startServer(arguments, endpoint, tlsEndpoint, "http://127.0.0.1:" + ports.get(1));
+        int exitCode = 0;
         try {
             // This waits for the server to start. The exit codes in the loop do not count, since
             // some of its commands are wrong on purpose.
-            code = run(endpoint, List.of(), "put training value --command-timeout 60s");
+            exitCode = run(endpoint, List.of(), "put training value --command-timeout 60s");
             for (String command : COMMANDS) {
                 run(endpoint, List.of(), command);
             }
-            code |= run(secure, tls, "get training --command-timeout 60s");
+            exitCode |= run(tlsEndpoint, tls, "get training --command-timeout 60s");
             // Unlike a unary call, a stream uses gRPC and Netty.
-            code |= run(secure, tls, "get training --stream --command-timeout 60s");
+            exitCode |= run(tlsEndpoint, tls, "get training --stream --command-timeout 60s");
             // These two only load more classes: for a host name, and for an elliptic-curve key.
             // They may fail.
-            run(secure.replace("127.0.0.1", "localhost"), tls, "get training");
+            run(tlsEndpoint.replace("127.0.0.1", "localhost"), tls, "get training");
             List<String> ellipticCurveFlags =
                     List.of("--cert=" + arguments[3], "--key=" + arguments[4]);
             run(endpoint.replace("127.", "http://127."), ellipticCurveFlags, "get training");
@@ -92,7 +92,7 @@ public final class TrainingRun {
             server.destroyForcibly();
             ports.close();
         }
-        Runtime.getRuntime().halt(code);
+        Runtime.getRuntime().halt(exitCode);
     }
 
     /**
@@ -101,12 +101,14 @@ public final class TrainingRun {
      */
     private static void checkSignature(String file) throws IOException, GeneralSecurityException {
         Path path = Path.of(file);
-        for (X509Certificate own : Authorities.parse(path, Files.readAllBytes(path)).trusted()) {
-            own.verify(own.getPublicKey());
+        for (X509Certificate certificate :
+                Authorities.parse(path, Files.readAllBytes(path)).trusted()) {
+            certificate.verify(certificate.getPublicKey());
         }
     }
 
-    private static Process startServer(String[] files, String endpoint, String secure, String peer)
+    private static Process startServer(
+            String[] arguments, String endpoint, String tlsEndpoint, String peerUrl)
             throws IOException {
         List<String> command =
                 new ArrayList<>(
@@ -116,21 +118,21 @@ public final class TrainingRun {
                                 "--enable-native-access=ALL-UNNAMED",
                                 "--sun-misc-unsafe-memory-access=allow",
                                 "-cp",
-                                forChild(System.getProperty("java.class.path")),
+                                pathForChild(System.getProperty("java.class.path")),
                                 "dev.plinth.server.boot.Main"));
         command.addAll(
                 List.of(
                         "server",
                         "--name=training",
-                        "--data-dir=" + forChild(files[0]),
-                        "--cert-file=" + forChild(files[1]),
-                        "--key-file=" + forChild(files[2]),
-                        "--trusted-ca-file=" + forChild(files[1]),
-                        "--listen-client-urls=http://" + endpoint + "," + secure,
+                        "--data-dir=" + pathForChild(arguments[0]),
+                        "--cert-file=" + pathForChild(arguments[1]),
+                        "--key-file=" + pathForChild(arguments[2]),
+                        "--trusted-ca-file=" + pathForChild(arguments[1]),
+                        "--listen-client-urls=http://" + endpoint + "," + tlsEndpoint,
                         "--advertise-client-urls=http://" + endpoint,
-                        "--listen-peer-urls=" + peer,
-                        "--initial-advertise-peer-urls=" + peer,
-                        "--initial-cluster=training=" + peer));
+                        "--listen-peer-urls=" + peerUrl,
+                        "--initial-advertise-peer-urls=" + peerUrl,
+                        "--initial-cluster=training=" + peerUrl));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.DISCARD);
         return builder.start();
@@ -140,7 +142,7 @@ public final class TrainingRun {
      * Rewrites a path below {@code /proc/self} for a child process. The launcher may name its
      * folder by a file descriptor, which a child does not inherit.
      */
-    private static String forChild(String path) {
+    private static String pathForChild(String path) {
         return path.replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
     }
 
@@ -158,6 +160,6 @@ public final class TrainingRun {
                 Map.of(),
                 Path.of(""),
                 new ProcessSignals(),
-                ProcessWords.of(words.toArray(String[]::new)));
+                RawProcessInput.arguments(words.toArray(String[]::new)));
     }
 }

@@ -18,7 +18,7 @@ record TxnCommand(CtlContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("txn command does not accept argument");
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     TxnScript script = new TxnScript(session.console(), flags.isOn("interactive"));

@@ -21,13 +21,13 @@ import java.util.List;
 /**
  * Reads a transaction from lines of text. The first part has the comparisons, the second one the
  * requests if all of them hold, and the third one the requests if not. An empty line ends each
- * part, and so does the end of a file. Messages start with etcdctl's text and add the cause.
+ * part, and so does the end of a file. Error messages start with etcdctl's text and add the cause.
  */
 final class TxnScript {
     /** Parses a line of one part. */
     @FunctionalInterface
-    private interface LineReader {
-        void read(String line) throws ToolFailure;
+    private interface LineParser {
+        void parse(String line) throws ToolFailure;
     }
 
     private static final String COMPARISON_HINT =
@@ -35,7 +35,7 @@ final class TxnScript {
                     + " spaces around =, !=, < or >";
 
     /** How much of the input after the transaction is checked for further text. */
-    private static final int REST_BYTES = 4096;
+    private static final int TRAILING_BYTES_MAX = 4096;
 
     private static final String REQUEST_HINT = "expected get, put or del with a key";
 
@@ -43,16 +43,19 @@ final class TxnScript {
     private final InputLines lines;
     private final boolean isInteractive;
 
-    /** The commands that a request may use, which serve only to parse their flags. */
-    private final Command requests;
+    /**
+     * The parent of the commands get, put and del, which serve here only to parse a request's
+     * flags.
+     */
+    private final Command requestCommands;
 
-    private boolean hasEnded;
+    private boolean hasInputEnded;
 
     TxnScript(Console console, boolean isInteractive) {
         this.console = console;
         this.lines = new InputLines(console.in());
         this.isInteractive = isInteractive;
-        this.requests =
+        this.requestCommands =
                 new Command("txn", "")
                         .add(
                                 new Command("get", "").flags(KeyFlags.GET),
@@ -62,10 +65,10 @@ final class TxnScript {
 
     TxnRequest read() throws ToolFailure {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
-        readPart("compares:", line -> txn.addCompare(comparison(line)));
-        readPart("success requests (get, put, del):", line -> txn.addSuccess(request(line)));
-        readPart("failure requests (get, put, del):", line -> txn.addFailure(request(line)));
-        if (!hasEnded) {
+        readPart("compares:", line -> txn.addCompare(parseComparison(line)));
+        readPart("success requests (get, put, del):", line -> txn.addSuccess(parseRequest(line)));
+        readPart("failure requests (get, put, del):", line -> txn.addFailure(parseRequest(line)));
+        if (!hasInputEnded) {
             warnOfFurtherInput();
         } else if (console.isInputTerminal()) {
             // A user who presses Ctrl-D at a prompt wants to cancel.
@@ -78,21 +81,21 @@ final class TxnScript {
         return txn.build();
     }
 
-    private void readPart(String prompt, LineReader reader) throws ToolFailure {
-        if (isInteractive && !hasEnded) {
+    private void readPart(String prompt, LineParser parser) throws ToolFailure {
+        if (isInteractive && !hasInputEnded) {
             console.println(prompt);
             console.flush();
         }
-        for (String line = next(); !line.isEmpty(); line = next()) {
-            reader.read(line);
+        for (String line = nextLine(); !line.isEmpty(); line = nextLine()) {
+            parser.parse(line);
         }
     }
 
     /** Reads the next line. Returns an empty line at the end of the input. */
-    private String next() throws ToolFailure {
+    private String nextLine() throws ToolFailure {
         try {
-            String line = hasEnded ? null : lines.next();
-            hasEnded = line == null;
+            String line = hasInputEnded ? null : lines.next();
+            hasInputEnded = line == null;
             return line == null ? "" : line.strip();
         } catch (IOException e) {
             throw invalid("standard input: " + e.getMessage());
@@ -107,7 +110,7 @@ final class TxnScript {
         try {
             InputStream in = console.in();
             if (!console.isInputTerminal()
-                    && !RawText.decode(in.readNBytes(Math.min(in.available(), REST_BYTES)))
+                    && !RawText.decode(in.readNBytes(Math.min(in.available(), TRAILING_BYTES_MAX)))
                             .isBlank()) {
                 warn("the third empty line ends the transaction; what follows is ignored");
             }
@@ -117,7 +120,7 @@ final class TxnScript {
     }
 
     private void warn(String text) {
-        console.error("Warning: line " + lines.number() + ": " + text);
+        console.error("Warning: line " + lines.lineNumber() + ": " + text);
     }
 
     private static ToolFailure invalid(String message) {
@@ -125,13 +128,13 @@ final class TxnScript {
     }
 
     private ToolFailure invalid(String message, String cause) {
-        return invalid(message + " (line " + lines.number() + ": " + cause + ")");
+        return invalid(message + " (line " + lines.lineNumber() + ": " + cause + ")");
     }
 
     // ---------------------------------------------------------------- comparisons
 
     /** Parses a comparison: {@code target("key") op "value"}. */
-    private Compare comparison(String line) throws ToolFailure {
+    private Compare parseComparison(String line) throws ToolFailure {
         int open = line.indexOf('(');
         if (open < 0) {
             boolean isRequest = line.matches("(get|put|del)\\s.*");
@@ -142,11 +145,13 @@ final class TxnScript {
                             : COMPARISON_HINT);
         }
         String target = line.substring(0, open);
-        Words.Quoted key = Words.quoted(line.substring(open + 1));
+        Words.Quoted key = Words.readQuoted(line.substring(open + 1));
         String afterKey = key == null ? "" : key.rest();
         List<String> operatorAndValue =
-                afterKey.startsWith(")") ? operator(afterKey.substring(1)) : List.of("", "");
-        Words.Quoted value = Words.quoted(operatorAndValue.get(1));
+                afterKey.startsWith(")")
+                        ? splitOffOperator(afterKey.substring(1))
+                        : List.of("", "");
+        Words.Quoted value = Words.readQuoted(operatorAndValue.get(1));
         if (key == null || value == null) {
             throw invalid(
                     "malformed comparison: %s; got %s(%s) %s \"\""
@@ -166,12 +171,12 @@ final class TxnScript {
         Compare.Builder compare =
                 Compare.newBuilder()
                         .setKey(KeyFlags.bytes(key.value()))
-                        .setResult(result(operatorAndValue.get(0), line));
+                        .setResult(parseOperator(operatorAndValue.get(0), line));
         return withTarget(compare, target, value.value(), line).build();
     }
 
     /** Splits what follows the key into the operator and the rest of the line. */
-    private static List<String> operator(String text) {
+    private static List<String> splitOffOperator(String text) {
         String trimmed = text.stripLeading();
         int end = 0;
         while (end < trimmed.length() && !Character.isWhitespace(trimmed.charAt(end))) {
@@ -180,7 +185,7 @@ final class TxnScript {
         return List.of(trimmed.substring(0, end), trimmed.substring(end));
     }
 
-    private Compare.CompareResult result(String operator, String line) throws ToolFailure {
+    private Compare.CompareResult parseOperator(String operator, String line) throws ToolFailure {
         return switch (operator) {
             case "=" -> Compare.CompareResult.EQUAL;
             case "!=" -> Compare.CompareResult.NOT_EQUAL;
@@ -198,19 +203,19 @@ final class TxnScript {
             return switch (target) {
                 case "ver", "version" ->
                         compare.setTarget(Compare.CompareTarget.VERSION)
-                                .setVersion(Numbers.decimal(value));
+                                .setVersion(Numbers.parseDecimal(value));
                 case "c", "create" ->
                         compare.setTarget(Compare.CompareTarget.CREATE)
-                                .setCreateRevision(Numbers.decimal(value));
+                                .setCreateRevision(Numbers.parseDecimal(value));
                 case "m", "mod" ->
                         compare.setTarget(Compare.CompareTarget.MOD)
-                                .setModRevision(Numbers.decimal(value));
+                                .setModRevision(Numbers.parseDecimal(value));
                 case "val", "value" ->
                         compare.setTarget(Compare.CompareTarget.VALUE)
                                 .setValue(KeyFlags.bytes(value));
                 case "lease" ->
                         compare.setTarget(Compare.CompareTarget.LEASE)
-                                .setLease(Numbers.comparedLease(value));
+                                .setLease(Numbers.parseLeaseIdInCompare(value));
                 default ->
                         throw invalid(
                                 "malformed comparison: %s (unknown target %s)"
@@ -226,32 +231,34 @@ final class TxnScript {
 
     // ---------------------------------------------------------------- requests
 
-    private RequestOp request(String line) throws ToolFailure {
-        List<String> words = new ArrayList<>(Words.of(line));
+    private RequestOp parseRequest(String line) throws ToolFailure {
+        List<String> words = new ArrayList<>(Words.split(line));
         if (words.size() < 2) {
             // etcdctl's text, which says "compare" although this is a request.
             throw invalid("invalid txn compare request: " + line, REQUEST_HINT);
         }
-        // This removes the command's name from the words. It returns the parent if the name is
-        // unknown.
-        Command command = CommandLine.find(requests, words);
+        // consumeCommand removes the command's name from the words. If the name is unknown, it
+        // returns requestCommands itself.
+        Command command = CommandLine.consumeCommand(requestCommands, words);
         ParsedFlags flags;
         try {
             flags = ParsedFlags.parse(command, words);
         } catch (ToolFailure e) {
             throw invalid("invalid txn request: " + line, e.text());
         }
-        if (command != requests) {
-            KeyFlags.warnOfExtraWords(flags, console);
+        if (command != requestCommands) {
+            KeyFlags.warnOfExtraArguments(flags, console);
         }
         RequestOp.Builder operation = RequestOp.newBuilder();
         return switch (command.name()) {
-            case "get" -> operation.setRequestRange(KeyFlags.get(flags)).build();
+            case "get" -> operation.setRequestRange(KeyFlags.rangeRequest(flags)).build();
             case "put" ->
                     operation
-                            .setRequestPut(KeyFlags.put(flags, InputStream.nullInputStream()))
+                            .setRequestPut(
+                                    KeyFlags.putRequest(flags, InputStream.nullInputStream()))
                             .build();
-            case "del" -> operation.setRequestDeleteRange(KeyFlags.del(flags, console)).build();
+            case "del" ->
+                    operation.setRequestDeleteRange(KeyFlags.deleteRequest(flags, console)).build();
             default ->
                     throw invalid(
                             "invalid txn request: " + line,

@@ -84,19 +84,24 @@ record UserCommand(CtlContext context) {
     // ---------------------------------------------------------------- passwords
 
     private void add(ParsedFlags flags) throws ToolFailure {
-        String word = userArgument(flags);
-        context.connected(
+        String argument = userArgument(flags);
+        context.runUnary(
                 flags,
                 session -> {
-                    AuthUserAddRequest request = newUser(flags, word);
+                    AuthUserAddRequest request = addRequest(flags, argument);
                     AuthUserAddResponse response =
                             session.callWithoutDeadline(AuthGrpc.getUserAddMethod(), request);
-                    session.printer().sentence(response, "User " + request.getName() + " created");
+                    session.printer()
+                            .confirmation(response, "User " + request.getName() + " created");
                 });
     }
 
-    private AuthUserAddRequest newUser(ParsedFlags flags, String word) throws ToolFailure {
-        AuthUserAddRequest.Builder user = AuthUserAddRequest.newBuilder().setName(word);
+    /**
+     * Creates the request of {@code user add}. {@code argument} is a name, or {@code
+     * name:password}.
+     */
+    private AuthUserAddRequest addRequest(ParsedFlags flags, String argument) throws ToolFailure {
+        AuthUserAddRequest.Builder user = AuthUserAddRequest.newBuilder().setName(argument);
         if (flags.isOn("no-password")) {
             return user.setOptions(UserAddOptions.newBuilder().setNoPassword(true)).build();
         }
@@ -104,18 +109,18 @@ record UserCommand(CtlContext context) {
         if (!flags.text("new-user-password").isEmpty()) {
             return user.setPassword(flags.text("new-user-password")).build();
         }
-        int colon = word.indexOf(':');
+        int colon = argument.indexOf(':');
         if (colon == 0) {
-            throw ToolFailure.arguments("empty user name is not allowed");
+            throw ToolFailure.badArguments("empty user name is not allowed");
         }
         return colon < 0
-                ? user.setPassword(newPassword(flags, word)).build()
-                : user.setName(word.substring(0, colon))
-                        .setPassword(word.substring(colon + 1))
+                ? user.setPassword(readNewPassword(flags, argument)).build()
+                : user.setName(argument.substring(0, colon))
+                        .setPassword(argument.substring(colon + 1))
                         .build();
     }
 
-    private String newPassword(ParsedFlags flags, String user) throws ToolFailure {
+    private String readNewPassword(ParsedFlags flags, String user) throws ToolFailure {
         try {
             if (!flags.isOn("interactive")) {
                 String line = new InputLines(context.console().in()).next();
@@ -130,39 +135,39 @@ record UserCommand(CtlContext context) {
             }
             String first = PasswordPrompt.ask(context.console(), "Password of " + user + ": ");
             if (first.isEmpty()) {
-                throw ToolFailure.arguments("empty password");
+                throw ToolFailure.badArguments("empty password");
             }
             String second =
                     PasswordPrompt.ask(
                             context.console(),
                             "Type password of " + user + " again for confirmation: ");
             if (second.isEmpty()) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "the password was not repeated; to read it once, use --interactive=false");
             }
             if (!first.equals(second)) {
-                throw ToolFailure.arguments("given passwords are different");
+                throw ToolFailure.badArguments("given passwords are different");
             }
             return first;
         } catch (IOException e) {
-            throw ToolFailure.arguments("failed to ask password: " + e.getMessage());
+            throw ToolFailure.badArguments("failed to ask password: " + e.getMessage());
         }
     }
 
     private void changePassword(ParsedFlags flags) throws ToolFailure {
         String user = userArgument(flags);
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     AuthUserChangePasswordRequest request =
                             AuthUserChangePasswordRequest.newBuilder()
                                     .setName(user)
-                                    .setPassword(newPassword(flags, user))
+                                    .setPassword(readNewPassword(flags, user))
                                     .build();
                     AuthUserChangePasswordResponse response =
                             session.callWithoutDeadline(
                                     AuthGrpc.getUserChangePasswordMethod(), request);
-                    session.printer().sentence(response, "Password updated");
+                    session.printer().confirmation(response, "Password updated");
                 });
     }
 
@@ -171,14 +176,14 @@ record UserCommand(CtlContext context) {
     private void delete(ParsedFlags flags) throws ToolFailure {
         String user = userArgument(flags);
         AuthUserDeleteRequest request = AuthUserDeleteRequest.newBuilder().setName(user).build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags, AuthGrpc.getUserDeleteMethod(), request, "User " + user + " deleted");
     }
 
     private void get(ParsedFlags flags) throws ToolFailure {
         String user = userArgument(flags);
         AuthUserGetRequest request = AuthUserGetRequest.newBuilder().setName(user).build();
-        context.connected(
+        context.runUnary(
                 flags,
                 session -> {
                     AuthUserGetResponse response =
@@ -207,8 +212,7 @@ record UserCommand(CtlContext context) {
 
     private void list(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("user list command requires no arguments");
-        // A patient call has no time limit.
-        context.patientCall(
+        context.callAndPrintWithoutDeadline(
                 flags,
                 AuthGrpc.getUserListMethod(),
                 AuthUserListRequest.getDefaultInstance(),
@@ -218,7 +222,7 @@ record UserCommand(CtlContext context) {
     private void grant(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.size() != 2) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "user grant command requires user name and role name as its argument");
         }
         AuthUserGrantRoleRequest request =
@@ -226,7 +230,7 @@ record UserCommand(CtlContext context) {
                         .setUser(words.get(0))
                         .setRole(words.get(1))
                         .build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags,
                 AuthGrpc.getUserGrantRoleMethod(),
                 request,
@@ -236,7 +240,7 @@ record UserCommand(CtlContext context) {
     private void revoke(ParsedFlags flags) throws ToolFailure {
         List<String> words = flags.arguments();
         if (words.size() != 2) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "user revoke-role requires user name and role name as its argument");
         }
         AuthUserRevokeRoleRequest request =
@@ -244,7 +248,7 @@ record UserCommand(CtlContext context) {
                         .setName(words.get(0))
                         .setRole(words.get(1))
                         .build();
-        context.callAndPrintSentence(
+        context.callAndPrintConfirmation(
                 flags,
                 AuthGrpc.getUserRevokeRoleMethod(),
                 request,

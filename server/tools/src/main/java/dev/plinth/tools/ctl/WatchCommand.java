@@ -41,12 +41,12 @@ record WatchCommand(CtlContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         if (flags.isOn("interactive")) {
-            context.endless(flags, this::interactive);
+            context.runUntilSignal(flags, this::runInteractive);
             return;
         }
-        WatchWords words = WatchWords.of(flags, context.environment());
+        WatchArguments words = WatchArguments.of(flags, context.environment());
         WatchCreateRequest request = request(flags, words.keys());
-        context.endless(flags, session -> watch(session, request, words.program()));
+        context.runUntilSignal(flags, session -> watch(session, request, words.program()));
     }
 
     private static WatchCreateRequest request(ParsedFlags flags, List<String> keys)
@@ -58,7 +58,7 @@ record WatchCommand(CtlContext context) {
                         .setProgressNotify(flags.isOn("progress-notify"));
         if (keys.size() == 2) {
             if (flags.isOn("prefix")) {
-                throw ToolFailure.arguments("`range_end` and `--prefix` are mutually exclusive");
+                throw ToolFailure.badArguments("`range_end` and `--prefix` are mutually exclusive");
             }
             ByteString key = KeyFlags.bytes(keys.getFirst());
             return request.setKey(key).setRangeEnd(KeyFlags.bytes(keys.get(1))).build();
@@ -70,15 +70,19 @@ record WatchCommand(CtlContext context) {
 
     // ---------------------------------------------------------------- one watch
 
+    /**
+     * Prints the updates of one watch until it ends. {@code program} is the optional command to run
+     * for each event.
+     */
     private static void watch(CtlSession session, WatchCreateRequest request, List<String> program)
             throws ToolFailure {
         BlockingQueue<WatchUpdate> updates = new LinkedBlockingQueue<>();
         WatchPrinter printer = new WatchPrinter(session, program);
         try (Watch _ =
                 Watch.start(session.client(), request, /* requiresLeader= */ true, updates::add)) {
-            boolean goesOn = true;
-            while (goesOn) {
-                goesOn = printer.print(updates.take());
+            boolean isActive = true;
+            while (isActive) {
+                isActive = printer.print(updates.take());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -103,7 +107,7 @@ record WatchCommand(CtlContext context) {
     private record Task(
             @Nullable WatchUpdate update, @Nullable WatchPrinter printer, @Nullable Input input) {}
 
-    private void interactive(CtlSession session) throws ToolFailure {
+    private void runInteractive(CtlSession session) throws ToolFailure {
         BlockingQueue<Task> tasks = new LinkedBlockingQueue<>();
         List<Watch> watches = new ArrayList<>();
         Thread reader = Thread.ofVirtual().start(() -> readLines(tasks));
@@ -160,7 +164,7 @@ record WatchCommand(CtlContext context) {
     private void handleLine(
             CtlSession session, String line, List<Watch> watches, BlockingQueue<Task> tasks)
             throws ToolFailure {
-        List<String> words = Words.of(line);
+        List<String> words = Words.split(line);
         if (words.isEmpty()) {
             context.console().error("Invalid command: " + line + " (watch and progress supported)");
             return;
@@ -168,7 +172,7 @@ record WatchCommand(CtlContext context) {
         switch (words.getFirst()) {
             case "progress" -> session.client().requestProgress();
             case "watch" -> {
-                if (words.size() < 2 && !WatchWords.isKeyInEnvironment(context.environment())) {
+                if (words.size() < 2 && !WatchArguments.isKeyInEnvironment(context.environment())) {
                     context.console()
                             .error(
                                     "Invalid command "
@@ -197,17 +201,17 @@ record WatchCommand(CtlContext context) {
         try {
             flags = ParsedFlags.parse(new Command("watch", "").flags(FLAGS), words);
         } catch (ToolFailure e) {
-            throw ToolFailure.arguments(e.text());
+            throw ToolFailure.badArguments(e.text());
         }
-        WatchWords watched = WatchWords.of(flags, context.environment());
+        WatchArguments watchArguments = WatchArguments.of(flags, context.environment());
         WatchCreateRequest request;
         try {
-            request = request(flags, watched.keys());
+            request = request(flags, watchArguments.keys());
         } catch (ToolFailure e) {
             context.console().error("Invalid command " + line + " (" + e.text() + ")");
             return;
         }
-        WatchPrinter printer = new WatchPrinter(session, watched.program());
+        WatchPrinter printer = new WatchPrinter(session, watchArguments.program());
         watches.add(
                 Watch.start(
                         session.client(),

@@ -62,11 +62,11 @@ record WatchPrinter(CtlSession session, List<String> program) {
                                 GoText.quote(event.getKv().getValue().toByteArray())));
         String problem;
         try {
-            ChildProcess.End end = child.run(session.console());
-            if (end.isSuccess()) {
+            ChildProcess.ExitStatus exitStatus = child.run(session.console());
+            if (exitStatus.isSuccess()) {
                 return;
             }
-            problem = end.text();
+            problem = exitStatus.text();
         } catch (IOException e) {
             problem = String.valueOf(e.getMessage());
         }

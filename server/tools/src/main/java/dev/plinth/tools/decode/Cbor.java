@@ -41,11 +41,11 @@ final class Cbor {
     }
 
     /** Converts the single item from the offset to the end of the array. */
-    static JsonElement json(byte[] bytes, int offset) throws UndecodableException {
+    static JsonElement toJson(byte[] bytes, int offset) throws UndecodableException {
         Cbor cbor = new Cbor(ByteBuffer.wrap(bytes, offset, bytes.length - offset));
         JsonElement json;
         try {
-            json = cbor.item(0);
+            json = cbor.readItem(0);
         } catch (BufferUnderflowException _) {
             throw cbor.malformed("the value ends in the middle of an item");
         }
@@ -59,7 +59,7 @@ final class Cbor {
         return new UndecodableException("CBOR at byte " + in.position() + ": " + what);
     }
 
-    private JsonElement item(int depth) throws UndecodableException {
+    private JsonElement readItem(int depth) throws UndecodableException {
         if (depth == DEPTH_MAX) {
             throw malformed("nested deeper than " + DEPTH_MAX);
         }
@@ -68,30 +68,30 @@ final class Cbor {
         int minor = first & 31;
         return switch (major) {
             // The major types 0 and 1 are unsigned and negative integers.
-            case 0 -> new JsonPrimitive(unsigned(minor));
+            case 0 -> new JsonPrimitive(readUnsigned(minor));
             // A negative number n is stored as -1 - n, which is also the bitwise complement.
-            case 1 -> new JsonPrimitive(unsigned(minor).not());
+            case 1 -> new JsonPrimitive(readUnsigned(minor).not());
             case BYTE_STRING ->
-                    new JsonPrimitive(Base64.getEncoder().encodeToString(string(major, minor)));
+                    new JsonPrimitive(Base64.getEncoder().encodeToString(readString(major, minor)));
             case TEXT_STRING ->
-                    new JsonPrimitive(new String(string(major, minor), StandardCharsets.UTF_8));
-            case 4 -> array(minor, depth);
-            case 5 -> map(minor, depth);
+                    new JsonPrimitive(new String(readString(major, minor), StandardCharsets.UTF_8));
+            case 4 -> readArray(minor, depth);
+            case 5 -> readMap(minor, depth);
             case 6 -> {
                 // A tag describes the item after it. JSON has no place for that.
-                var _ = argument(minor);
-                yield item(depth + 1);
+                var _ = readArgument(minor);
+                yield readItem(depth + 1);
             }
-            default -> simple(minor);
+            default -> readSimpleValue(minor);
         };
     }
 
-    private BigInteger unsigned(int minor) throws UndecodableException {
-        return new BigInteger(Long.toUnsignedString(argument(minor)));
+    private BigInteger readUnsigned(int minor) throws UndecodableException {
+        return new BigInteger(Long.toUnsignedString(readArgument(minor)));
     }
 
     /** Reads the argument of an item as an unsigned number. */
-    private long argument(int minor) throws UndecodableException {
+    private long readArgument(int minor) throws UndecodableException {
         return switch (minor) {
             case 24 -> in.get() & 0xFF;
             case 25 -> in.getShort() & 0xFFFF;
@@ -110,8 +110,8 @@ final class Cbor {
      * Reads a length or a count. It cannot exceed the remaining bytes, because each counted item
      * takes at least one.
      */
-    private int length(int minor) throws UndecodableException {
-        long length = argument(minor);
+    private int readLength(int minor) throws UndecodableException {
+        long length = readArgument(minor);
         if (length < 0 || length > in.remaining()) {
             throw malformed(
                     String.format(
@@ -123,9 +123,9 @@ final class Cbor {
         return (int) length;
     }
 
-    private byte[] string(int major, int minor) throws UndecodableException {
+    private byte[] readString(int major, int minor) throws UndecodableException {
         if (minor != INDEFINITE) {
-            byte[] content = new byte[length(minor)];
+            byte[] content = new byte[readLength(minor)];
             in.get(content);
             return content;
         }
@@ -135,7 +135,7 @@ final class Cbor {
             if (first >> 5 != major || (first & 31) == INDEFINITE) {
                 throw malformed("a string in chunks has a chunk of another type");
             }
-            byte[] part = new byte[length(first & 31)];
+            byte[] part = new byte[readLength(first & 31)];
             in.get(part);
             whole.writeBytes(part);
         }
@@ -152,49 +152,49 @@ final class Cbor {
         return isBreak;
     }
 
-    private JsonArray array(int minor, int depth) throws UndecodableException {
+    private JsonArray readArray(int minor, int depth) throws UndecodableException {
         JsonArray json = new JsonArray();
         if (minor == INDEFINITE) {
             while (!skipBreak()) {
-                json.add(item(depth + 1));
+                json.add(readItem(depth + 1));
             }
         } else {
-            int count = length(minor);
+            int count = readLength(minor);
             for (int i = 0; i < count; i++) {
-                json.add(item(depth + 1));
+                json.add(readItem(depth + 1));
             }
         }
         return json;
     }
 
-    private JsonObject map(int minor, int depth) throws UndecodableException {
+    private JsonObject readMap(int minor, int depth) throws UndecodableException {
         JsonObject json = new JsonObject();
         if (minor == INDEFINITE) {
             while (!skipBreak()) {
-                entry(json, depth);
+                readEntry(json, depth);
             }
         } else {
-            int count = length(minor);
+            int count = readLength(minor);
             for (int i = 0; i < count; i++) {
-                entry(json, depth);
+                readEntry(json, depth);
             }
         }
         return json;
     }
 
     /** Reads one key and its value, and adds them to {@code json}. */
-    private void entry(JsonObject json, int depth) throws UndecodableException {
+    private void readEntry(JsonObject json, int depth) throws UndecodableException {
         int first = in.get() & 0xFF;
         int major = first >> 5;
         if (major != BYTE_STRING && major != TEXT_STRING) {
             throw malformed("a key that is not a string");
         }
-        String name = new String(string(major, first & 31), StandardCharsets.UTF_8);
-        json.add(name, item(depth + 1));
+        String name = new String(readString(major, first & 31), StandardCharsets.UTF_8);
+        json.add(name, readItem(depth + 1));
     }
 
     /** Reads a boolean, null or a floating-point number. */
-    private JsonElement simple(int minor) throws UndecodableException {
+    private JsonElement readSimpleValue(int minor) throws UndecodableException {
         return switch (minor) {
             case 20 -> new JsonPrimitive(false);
             case 21 -> new JsonPrimitive(true);

@@ -24,15 +24,16 @@ import java.util.Set;
  * Writes a Kubernetes object as the API server writes it in JSON. That differs from protobuf's own
  * JSON: some types are a single value, and some fields are merged into their parents.
  *
- * <p>Kubernetes stores most fields even if nobody has set them, and the schema does not say which.
- * This class omits empty strings and times, and a generation of 0. Any other 0 or false may have a
- * meaning, so it stays. Fields that are newer than the schema appear under their numbers.
+ * <p>Kubernetes stores most fields even if nobody has set them, and the schema does not say which
+ * ones the API server omits from JSON. This class omits empty strings and times, and a generation
+ * of 0. Any other 0 or false may have a meaning, so it stays. Fields that are newer than the schema
+ * appear under their numbers.
  */
 final class KubernetesJson {
     /**
      * The message fields that JSON does not nest: their own fields appear directly in the parent.
      */
-    private static final Set<String> MERGED =
+    private static final Set<String> INLINED_FIELDS =
             Set.of(
                     "deviceConfiguration",
                     "ephemeralContainerCommon",
@@ -45,7 +46,7 @@ final class KubernetesJson {
                     "volumeSource");
 
     /** The names that differ between protobuf and JSON. */
-    private static final Map<String, String> RENAMED =
+    private static final Map<String, String> JSON_NAMES =
             Map.of("Webhooks", "webhooks", "Expression", "expression", "Name", "name");
 
     /**
@@ -60,7 +61,7 @@ final class KubernetesJson {
      */
     private static final long SECONDS_MAX = 1L << 40;
 
-    private static final DateTimeFormatter MICROSECONDS =
+    private static final DateTimeFormatter MICRO_TIME_FORMAT =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSSX", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
@@ -70,12 +71,13 @@ final class KubernetesJson {
     static void addFields(Message message, JsonObject json) {
         message.getAllFields()
                 .forEach((field, stored) -> {
-                    String name = RENAMED.getOrDefault(field.getName(), field.getName());
-                    if (stored instanceof Message part && MERGED.contains(name)) {
+                    String name = JSON_NAMES.getOrDefault(field.getName(), field.getName());
+                    if (stored instanceof Message part && INLINED_FIELDS.contains(name)) {
                         addFields(part, json);
                         return;
                     }
-                    JsonElement value = field.isMapField() ? map((List<?>) stored) : value(stored);
+                    JsonElement value =
+                            field.isMapField() ? mapToJson((List<?>) stored) : toJson(stored);
                     if (!isUnset(name, stored) && !value.isJsonNull()) {
                         json.add(name, value);
                     }
@@ -92,21 +94,21 @@ final class KubernetesJson {
     }
 
     /** Converts a protobuf map. Each entry has its key in field 1, and its value in field 2. */
-    private static JsonObject map(List<?> entries) {
+    private static JsonObject mapToJson(List<?> entries) {
         JsonObject json = new JsonObject();
         for (Object each : entries) {
             Message entry = (Message) each;
-            json.add(String.valueOf(field(entry, 1)), value(field(entry, 2)));
+            json.add(String.valueOf(field(entry, 1)), toJson(field(entry, 2)));
         }
         return json;
     }
 
-    private static JsonElement value(Object stored) {
+    private static JsonElement toJson(Object stored) {
         return switch (stored) {
-            case Message message -> message(message);
+            case Message message -> messageToJson(message);
             case List<?> list -> {
                 JsonArray json = new JsonArray();
-                list.forEach(each -> json.add(value(each)));
+                list.forEach(each -> json.add(toJson(each)));
                 yield json;
             }
             case ByteString bytes ->
@@ -124,15 +126,16 @@ final class KubernetesJson {
      * Converts a message. The Kubernetes types in the cases below are a single value in JSON. The
      * numbers in the calls of {@code field} are protobuf field numbers.
      */
-    private static JsonElement message(Message message) {
+    private static JsonElement messageToJson(Message message) {
         return switch (message.getDescriptorForType().getName()) {
-            case "Quantity", "ExtraValue", "Verbs" -> value(field(message, 1));
+            case "Quantity", "ExtraValue", "Verbs" -> toJson(field(message, 1));
             // Field 1 is the type: 0 for the number in field 2, otherwise the string in field 3.
-            case "IntOrString" -> value(field(message, field(message, 1).equals(0L) ? 2 : 3));
+            case "IntOrString" -> toJson(field(message, field(message, 1).equals(0L) ? 2 : 3));
             case "Duration" -> new JsonPrimitive(GoDuration.format((Long) field(message, 1)));
-            case "Time" -> time(message, DateTimeFormatter.ISO_INSTANT, /* nanos= */ 0);
-            case "MicroTime" -> time(message, MICROSECONDS, (Integer) field(message, 2));
-            case "FieldsV1", "RawExtension", "JSON" -> embedded((ByteString) field(message, 1));
+            case "Time" -> timeToJson(message, DateTimeFormatter.ISO_INSTANT, /* nanos= */ 0);
+            case "MicroTime" -> timeToJson(message, MICRO_TIME_FORMAT, (Integer) field(message, 2));
+            case "FieldsV1", "RawExtension", "JSON" ->
+                    parseEmbeddedJson((ByteString) field(message, 1));
             default -> {
                 JsonObject json = new JsonObject();
                 addFields(message, json);
@@ -141,28 +144,28 @@ final class KubernetesJson {
         };
     }
 
-    private static JsonElement time(Message time, DateTimeFormatter format, int nanos) {
+    private static JsonElement timeToJson(Message time, DateTimeFormatter format, int nanos) {
         if (time.getAllFields().isEmpty()) {
             return JsonNull.INSTANCE;
         }
-        return new JsonPrimitive(time((Long) field(time, 1), nanos, format));
+        return new JsonPrimitive(formatTime((Long) field(time, 1), nanos, format));
     }
 
     /** Formats a time. If it is out of range, this returns the number of seconds. */
-    static String time(long seconds, int nanos, DateTimeFormatter format) {
+    static String formatTime(long seconds, int nanos, DateTimeFormatter format) {
         return seconds > -SECONDS_MAX && seconds < SECONDS_MAX
                 ? format.format(Instant.ofEpochSecond(seconds, nanos))
                 : Long.toString(seconds);
     }
 
     /** Parses bytes that usually contain JSON. Returns them in base64 if they do not. */
-    private static JsonElement embedded(ByteString bytes) {
+    private static JsonElement parseEmbeddedJson(ByteString bytes) {
         try {
             return bytes.isValidUtf8()
                     ? JsonParser.parseString(bytes.toStringUtf8())
-                    : value(bytes);
+                    : toJson(bytes);
         } catch (JsonParseException _) {
-            return value(bytes);
+            return toJson(bytes);
         }
     }
 

@@ -28,23 +28,24 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The numbers after the names are protobuf's field numbers; {@code raw} contains the object.
  * Built-in kinds get their field names from {@link KubernetesTypes}. For other kinds and for
- * damaged objects, only the type and the metadata, which is field 1, get names. The fields are also
- * shown by their numbers.
+ * damaged objects, only the type and the metadata get names. All fields of such an object,
+ * including the metadata, then follow under their numbers.
  */
 public final class KubernetesValue {
-    private static final ByteString PROTOBUF = ByteString.copyFrom(new byte[] {'k', '8', 's', 0});
-    private static final ByteString CBOR =
+    private static final ByteString PROTOBUF_PREFIX =
+            ByteString.copyFrom(new byte[] {'k', '8', 's', 0});
+    private static final ByteString CBOR_PREFIX =
             ByteString.copyFrom(new byte[] {(byte) 0xD9, (byte) 0xD9, (byte) 0xF7});
-    private static final String ENCRYPTED = "k8s:enc:";
+    private static final String ENCRYPTED_PREFIX = "k8s:enc:";
 
     /** The field of the envelope, the message {@code Unknown} above, that has the object's type. */
-    private static final int TYPE = 1;
+    private static final int TYPE_FIELD = 1;
 
     /** The field of the envelope that has the object. */
-    private static final int RAW = 2;
+    private static final int RAW_FIELD = 2;
 
     /** The field of the object that has its metadata. */
-    private static final int METADATA = 1;
+    private static final int METADATA_FIELD = 1;
 
     private static final Gson GSON =
             new GsonBuilder().setPrettyPrinting().disableHtmlEscaping().serializeNulls().create();
@@ -54,7 +55,7 @@ public final class KubernetesValue {
     /** Whether the value starts like a Kubernetes object in protobuf or CBOR. */
     public static boolean isBinary(byte[] value) {
         ByteString bytes = ByteString.copyFrom(value);
-        return bytes.startsWith(PROTOBUF) || bytes.startsWith(CBOR);
+        return bytes.startsWith(PROTOBUF_PREFIX) || bytes.startsWith(CBOR_PREFIX);
     }
 
     /**
@@ -62,15 +63,15 @@ public final class KubernetesValue {
      *
      * @throws UndecodableException if it is not in a format that Kubernetes uses
      */
-    public static String json(byte[] value) throws UndecodableException {
+    public static String toJson(byte[] value) throws UndecodableException {
         ByteString bytes = ByteString.copyFrom(value);
         JsonElement json;
-        if (bytes.startsWith(PROTOBUF)) {
-            json = object(bytes.substring(PROTOBUF.size()));
-        } else if (bytes.startsWith(CBOR)) {
-            json = Cbor.json(value, CBOR.size());
-        } else if (startsWith(value, ENCRYPTED)) {
-            json = encryption(value);
+        if (bytes.startsWith(PROTOBUF_PREFIX)) {
+            json = envelopeToJson(bytes.substring(PROTOBUF_PREFIX.size()));
+        } else if (bytes.startsWith(CBOR_PREFIX)) {
+            json = Cbor.toJson(value, CBOR_PREFIX.size());
+        } else if (startsWith(value, ENCRYPTED_PREFIX)) {
+            json = describeEncryption(value);
         } else if (value.length > 0 && (value[0] == '{' || value[0] == '[')) {
             return new String(value, StandardCharsets.UTF_8);
         } else {
@@ -87,17 +88,17 @@ public final class KubernetesValue {
      */
     public static byte[] raw(byte[] value) throws UndecodableException {
         ByteString bytes = ByteString.copyFrom(value);
-        if (!bytes.startsWith(PROTOBUF)) {
+        if (!bytes.startsWith(PROTOBUF_PREFIX)) {
             throw new UndecodableException("the value does not contain protobuf");
         }
-        return ProtoTree.bytesOf(bytes.substring(PROTOBUF.size()), RAW).toByteArray();
+        return ProtoTree.bytesOf(bytes.substring(PROTOBUF_PREFIX.size()), RAW_FIELD).toByteArray();
     }
 
     private static boolean startsWith(byte[] value, String prefix) {
         return ByteString.copyFrom(value).startsWith(ByteString.copyFromUtf8(prefix));
     }
 
-    private static JsonObject encryption(byte[] value) throws UndecodableException {
+    private static JsonObject describeEncryption(byte[] value) throws UndecodableException {
         String[] parts = new String(value, StandardCharsets.ISO_8859_1).split(":", 6);
         if (parts.length < 6) {
             throw new UndecodableException(
@@ -124,19 +125,21 @@ public final class KubernetesValue {
 
     // ---------------------------------------------------------------- objects in protobuf
 
-    private static JsonObject object(ByteString envelope) throws UndecodableException {
-        ProtoTree type = ProtoTree.require(ProtoTree.bytesOf(envelope, TYPE), "type of the object");
-        ByteString raw = ProtoTree.bytesOf(envelope, RAW);
+    private static JsonObject envelopeToJson(ByteString envelope) throws UndecodableException {
+        ProtoTree type =
+                ProtoTree.parseOrThrow(
+                        ProtoTree.bytesOf(envelope, TYPE_FIELD), "type of the object");
+        ByteString raw = ProtoTree.bytesOf(envelope, RAW_FIELD);
         JsonObject json = new JsonObject();
         addText(json, "apiVersion", type.text(1));
         addText(json, "kind", type.text(2));
-        Message builtIn = builtIn(type.text(1), type.text(2), raw);
+        Message builtIn = parseBuiltInKind(type.text(1), type.text(2), raw);
         if (builtIn != null) {
             KubernetesJson.addFields(builtIn, json);
             return json;
         }
-        ProtoTree object = ProtoTree.require(raw, "object");
-        ProtoTree metadata = object.message(METADATA);
+        ProtoTree object = ProtoTree.parseOrThrow(raw, "object");
+        ProtoTree metadata = object.message(METADATA_FIELD);
         // Every stored object has a name. Without one, this field is probably not the metadata.
         if (metadata != null && !metadata.text(1).isEmpty()) {
             json.add("metadata", metadata(metadata));
@@ -149,7 +152,8 @@ public final class KubernetesValue {
      * Parses an object with the schema of its kind. Returns null if the kind is unknown, or if the
      * object does not fit its schema.
      */
-    private static @Nullable Message builtIn(String apiVersion, String kind, ByteString raw) {
+    private static @Nullable Message parseBuiltInKind(
+            String apiVersion, String kind, ByteString raw) {
         Descriptor schema = KubernetesTypes.find(apiVersion, kind);
         try {
             return schema == null ? null : DynamicMessage.parseFrom(schema, raw);
@@ -174,17 +178,17 @@ public final class KubernetesValue {
         }
         addText(json, "creationTimestamp", time(metadata.message(8)));
         addText(json, "deletionTimestamp", time(metadata.message(9)));
-        addMap(json, "labels", metadata.all(11));
-        addMap(json, "annotations", metadata.all(12));
-        addOwners(json, metadata.all(13));
-        addTexts(json, "finalizers", metadata.all(14));
+        addMap(json, "labels", metadata.values(11));
+        addMap(json, "annotations", metadata.values(12));
+        addOwners(json, metadata.values(13));
+        addTexts(json, "finalizers", metadata.values(14));
         return json;
     }
 
     private static String time(@Nullable ProtoTree time) {
         return time == null
                 ? ""
-                : KubernetesJson.time(
+                : KubernetesJson.formatTime(
                         time.number(1), /* nanos= */ 0, DateTimeFormatter.ISO_INSTANT);
     }
 

@@ -43,7 +43,7 @@ final class ProtoTree {
         CodedInputStream in = bytes.newCodedInput();
         try {
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-                Object value = value(in, tag, depth);
+                Object value = readValue(in, tag, depth);
                 if (value == null) {
                     return null;
                 }
@@ -57,19 +57,20 @@ final class ProtoTree {
         }
     }
 
-    private static @Nullable Object value(CodedInputStream in, int tag, int depth)
+    private static @Nullable Object readValue(CodedInputStream in, int tag, int depth)
             throws IOException {
         return switch (WireFormat.getTagWireType(tag)) {
             case WireFormat.WIRETYPE_VARINT -> in.readRawVarint64();
             case WireFormat.WIRETYPE_FIXED64 -> in.readRawLittleEndian64();
             case WireFormat.WIRETYPE_FIXED32 -> (long) in.readRawLittleEndian32();
-            case WireFormat.WIRETYPE_LENGTH_DELIMITED -> delimited(in.readBytes(), depth);
+            case WireFormat.WIRETYPE_LENGTH_DELIMITED ->
+                    decodeLengthDelimited(in.readBytes(), depth);
             default -> null;
         };
     }
 
-    private static Object delimited(ByteString bytes, int depth) {
-        String text = text(bytes);
+    private static Object decodeLengthDelimited(ByteString bytes, int depth) {
+        String text = readableText(bytes);
         // A message may look like text that starts with a newline, which is the tag of field 1.
         if (text != null && !text.startsWith("\n")) {
             return text;
@@ -82,7 +83,7 @@ final class ProtoTree {
     }
 
     /** Decodes the bytes if they are UTF-8 without control characters, except white space. */
-    private static @Nullable String text(ByteString bytes) {
+    private static @Nullable String readableText(ByteString bytes) {
         if (!bytes.isValidUtf8()) {
             return null;
         }
@@ -95,25 +96,25 @@ final class ProtoTree {
     }
 
     /** The values of a field, in order. */
-    List<Object> all(int field) {
+    List<Object> values(int field) {
         return fields.getOrDefault(field, List.of());
     }
 
     /** The text in a field; empty if there is none. */
     String text(int field) {
-        List<Object> values = all(field);
+        List<Object> values = values(field);
         return !values.isEmpty() && values.getLast() instanceof String text ? text : "";
     }
 
     /** The number in a field; 0 if there is none. */
     long number(int field) {
-        List<Object> values = all(field);
+        List<Object> values = values(field);
         return !values.isEmpty() && values.getLast() instanceof Long number ? number : 0;
     }
 
     /** The message in a field; null if there is none. */
     @Nullable ProtoTree message(int field) {
-        List<Object> values = all(field);
+        List<Object> values = values(field);
         return !values.isEmpty() && values.getLast() instanceof ProtoTree tree ? tree : null;
     }
 
@@ -148,7 +149,7 @@ final class ProtoTree {
     }
 
     /** Parses bytes that must be a message. {@code what} names them in the error. */
-    static ProtoTree require(ByteString bytes, String what) throws UndecodableException {
+    static ProtoTree parseOrThrow(ByteString bytes, String what) throws UndecodableException {
         ProtoTree tree = parse(bytes);
         if (tree == null) {
             throw new UndecodableException(

@@ -17,40 +17,41 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs {@code plinth ctl autopilot status}, {@code pause} and {@code resume}. It calls only one
- * member, whose response has the state of all members.
+ * Runs {@code plinth ctl autopilot status}, {@code pause} and {@code resume}. The autopilot is the
+ * members' automatic maintenance. This class calls only one member, whose response has the state of
+ * all members.
  */
 public final class AutopilotControl {
     private final ParsedFlags flags;
     private final Console console;
-    private final Layout layout;
+    private final ResultFormat layout;
 
-    /** Tells the user that the output leaves out the keyspaces, if it has learned of any. */
+    /** Tells the user that the output leaves out the keyspaces, if the cluster has any. */
     private final MainStoreNote mainStoreNote = new MainStoreNote();
 
     /** Checks the flags. */
     public AutopilotControl(ParsedFlags flags, Console console) throws ToolFailure {
         this.flags = flags;
         this.console = console;
-        this.layout = Layout.of(flags);
+        this.layout = ResultFormat.of(flags);
     }
 
     /** Runs the subcommand that the flags belong to. */
     public void run(ClientSettings settings) throws ToolFailure {
         String command = flags.command().name();
         AutopilotStatus status =
-                ask(
+                callMember(
                         settings,
                         switch (command) {
                             case "pause" -> InsightCalls.AUTOPILOT_PAUSE;
                             case "resume" -> InsightCalls.AUTOPILOT_RESUME;
                             default -> InsightCalls.AUTOPILOT_STATUS;
                         });
-        if (layout == Layout.JSON) {
-            console.println(Layout.json(status));
+        if (layout == ResultFormat.JSON) {
+            console.println(ResultFormat.json(status));
         } else if (command.equals("status")) {
             console.println(summary(status));
-            console.print(layout == Layout.TABLE ? table(status) : lines(status));
+            console.print(layout == ResultFormat.TABLE ? table(status) : lines(status));
         } else {
             // The other members may not have applied the change yet, but will before their next
             // action.
@@ -59,7 +60,7 @@ public final class AutopilotControl {
                             ? "Autopilot is paused. An action that has begun still runs to its end."
                             : "Autopilot is resumed.");
         }
-        mainStoreNote.print(console, MainStoreNote.FLAG);
+        mainStoreNote.printIfNeeded(console, MainStoreNote.ADVICE_KEYSPACE_FLAG);
         List<String> ignoringPause =
                 status.members().stream()
                         .filter(member -> member.state() == State.ALWAYS_ACTIVE)
@@ -73,12 +74,12 @@ public final class AutopilotControl {
         }
     }
 
-    private AutopilotStatus ask(
+    private AutopilotStatus callMember(
             ClientSettings settings, MethodDescriptor<StringValue, StringValue> method)
             throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
             AutopilotStatus status =
-                    MemberRequests.askStore(
+                    MemberRequests.callStore(
                             client,
                             flags,
                             method,
@@ -91,21 +92,20 @@ public final class AutopilotControl {
                                 + " command; use the endpoint of another member");
             }
             // Find out whether there are keyspaces that this status leaves out. Pause and resume
-            // need
-            // no such note, because they apply to all stores.
+            // need no such note, because they apply to all stores.
             if (flags.command().name().equals("status") && !flags.isGiven("keyspace")) {
-                var _ = mainStoreNote.ask(client);
+                var _ = mainStoreNote.fetchStatus(client);
             }
             return status;
         } catch (CallFailure e) {
-            throw ToolFailure.error(Layout.safe(e.text()));
+            throw ToolFailure.error(ResultFormat.escape(e.text()));
         }
     }
 
     private static String summary(AutopilotStatus status) {
         String since = status.pausedSince();
         if (since != null) {
-            return "Autopilot is paused since " + Layout.safe(since) + ".";
+            return "Autopilot is paused since " + ResultFormat.escape(since) + ".";
         }
         if (status.members().stream().anyMatch(member -> member.state() == State.PAUSED)) {
             return "Autopilot is paused.";
@@ -119,7 +119,7 @@ public final class AutopilotControl {
         StringBuilder text = new StringBuilder();
         for (Member member : status.members()) {
             text.append(name(member)).append(": ").append(state(member)).append('\n');
-            member.notes().forEach(note -> text.append("  " + Layout.safe(note) + "\n"));
+            member.notes().forEach(note -> text.append("  " + ResultFormat.escape(note) + "\n"));
         }
         return text.toString();
     }
@@ -132,12 +132,12 @@ public final class AutopilotControl {
                                 List.of(
                                         name(member),
                                         state(member),
-                                        Layout.safe(String.join(". ", member.notes()))))
+                                        ResultFormat.escape(String.join(". ", member.notes()))))
                         .toList());
     }
 
     private static String name(Member member) {
-        return Layout.safe(member.name().isEmpty() ? member.id() : member.name());
+        return ResultFormat.escape(member.name().isEmpty() ? member.id() : member.name());
     }
 
     private static String state(Member member) {

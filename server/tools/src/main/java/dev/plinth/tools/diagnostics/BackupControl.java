@@ -11,7 +11,7 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
-import dev.plinth.keyspaces.admin.Lookup;
+import dev.plinth.keyspaces.admin.KeyspaceLookup;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.server.backup.BackupReport;
 import dev.plinth.server.backup.BackupStatus;
@@ -47,7 +47,8 @@ public final class BackupControl {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * A full copy of the database is uploaded in parts. Progress is printed in steps of this many.
+     * A full copy of the database is uploaded in parts. A line of progress is printed each time
+     * this many more parts are uploaded.
      */
     private static final int PARTS_PER_PROGRESS_LINE = 50;
 
@@ -60,28 +61,30 @@ public final class BackupControl {
      * @param status null if the keyspace's leader has not reported one
      * @param problems why it cannot be restored, or keeps failing; empty if all is well
      */
-    public record OfKeyspace(String name, @Nullable BackupStatus status, List<String> problems) {}
+    public record KeyspaceBackup(
+            String name, @Nullable BackupStatus status, List<String> problems) {}
 
-    /** The backups of all keyspaces, each of which its own leader makes. */
-    public interface Keyspaces {
-        List<OfKeyspace> status() throws CallFailure;
+    /** The backups of all keyspaces. Each keyspace is backed up by its own leader. */
+    public interface KeyspaceBackupClient {
+        List<KeyspaceBackup> status() throws CallFailure;
 
         /**
          * Backs up all keyspaces, and returns when all writes so far can be restored, or the time
          * is up.
          *
          * @param isFull whether to make a full copy of each database too
-         * @param waiting receives the reasons why the backups take longer
+         * @param onWaitReason receives the reasons why the backups take longer
          */
-        List<OfKeyspace> now(boolean isFull, Deadline end, Consumer<String> waiting)
+        List<KeyspaceBackup> backUpNow(
+                boolean isFull, Deadline deadline, Consumer<String> onWaitReason)
                 throws CallFailure;
     }
 
-    private final Keyspaces keyspaces;
+    private final KeyspaceBackupClient keyspaces;
     private final ParsedFlags flags;
     private final Console console;
     private final ClientSettings settings;
-    private final Layout layout;
+    private final ResultFormat layout;
 
     /** The reasons for waiting that were printed, so that each is printed only once. */
     private final Set<String> printedReasons = new LinkedHashSet<>();
@@ -97,13 +100,16 @@ public final class BackupControl {
 
     /** Checks the flags. */
     public BackupControl(
-            ParsedFlags flags, Console console, ClientSettings settings, Keyspaces keyspaces)
+            ParsedFlags flags,
+            Console console,
+            ClientSettings settings,
+            KeyspaceBackupClient keyspaces)
             throws ToolFailure {
         this.keyspaces = keyspaces;
         this.flags = flags;
         this.console = console;
         this.settings = settings;
-        this.layout = Layout.of(flags);
+        this.layout = ResultFormat.of(flags);
     }
 
     /** Runs the subcommand that the flags belong to. */
@@ -115,52 +121,53 @@ public final class BackupControl {
                 printStatus();
             }
         } catch (CallFailure e) {
-            throw ToolFailure.error(Layout.safe(e.text()));
+            throw ToolFailure.error(ResultFormat.escape(e.text()));
         }
     }
 
     private void printStatus() throws CallFailure, ToolFailure {
         BackupStatus status;
         try (EtcdClient leader = connectToLeader()) {
-            status = status(leader);
+            status = fetchStatus(leader);
         }
+        // Only the leader is in charge of the backup.
         if (!status.isInCharge()) {
             throw ToolFailure.error("the leader has just changed; try again");
         }
-        List<OfKeyspace> keyspaceBackups = coversKeyspaces ? keyspaces.status() : List.of();
-        List<List<String>> facts = facts(status);
+        List<KeyspaceBackup> keyspaceBackups = coversKeyspaces ? keyspaces.status() : List.of();
+        List<List<String>> rows = statusRows(status);
         if (!keyspaceBackups.isEmpty()) {
-            facts.add(fact("keyspaces", summary(keyspaceBackups)));
-            problems(keyspaceBackups).forEach(problem -> facts.add(fact("problem", problem)));
+            rows.add(row("keyspaces", summary(keyspaceBackups)));
+            problemLines(keyspaceBackups).forEach(problem -> rows.add(row("problem", problem)));
         }
-        if (layout == Layout.JSON) {
+        if (layout == ResultFormat.JSON) {
             console.println(json(status, keyspaceBackups));
-        } else if (layout == Layout.TABLE) {
-            console.print(Table.draw(List.of("backup", "state"), facts));
+        } else if (layout == ResultFormat.TABLE) {
+            console.print(Table.draw(List.of("backup", "state"), rows));
         } else {
-            facts.forEach(fact ->
-                    console.println("%-11s %s".formatted(fact.getFirst() + ":", fact.getLast())));
+            rows.forEach(row ->
+                    console.println("%-11s %s".formatted(row.getFirst() + ":", row.getLast())));
         }
         // Revision 0 means that nothing can be restored.
         if (status.revision() == 0
                 || !status.problems().isEmpty()
-                || !problems(keyspaceBackups).isEmpty()) {
+                || !problemLines(keyspaceBackups).isEmpty()) {
             throw ToolFailure.silent(/* code= */ 1);
         }
     }
 
-    private static String json(BackupStatus main, List<OfKeyspace> keyspaceBackups) {
+    private static String json(BackupStatus main, List<KeyspaceBackup> keyspaceBackups) {
         if (keyspaceBackups.isEmpty()) {
-            return Layout.json(main);
+            return ResultFormat.json(main);
         }
-        JsonObject json = JsonParser.parseString(Layout.json(main)).getAsJsonObject();
-        json.add("keyspaces", JsonParser.parseString(Layout.json(keyspaceBackups)));
-        return Layout.json(json);
+        JsonObject json = JsonParser.parseString(ResultFormat.json(main)).getAsJsonObject();
+        json.add("keyspaces", JsonParser.parseString(ResultFormat.json(keyspaceBackups)));
+        return ResultFormat.json(json);
     }
 
-    private static String summary(List<OfKeyspace> all) {
+    private static String summary(List<KeyspaceBackup> all) {
         List<BackupStatus> known =
-                all.stream().map(OfKeyspace::status).filter(Objects::nonNull).toList();
+                all.stream().map(KeyspaceBackup::status).filter(Objects::nonNull).toList();
         return "%s of %s are restorable, at most %s behind, and were checked at most %s ago"
                 .formatted(
                         known.stream().filter(each -> each.revision() > 0).count(),
@@ -180,12 +187,13 @@ public final class BackupControl {
      * Returns a line for each keyspace that has problems, up to a limit. Without the limit, a
      * backup target that is down would print a line for every keyspace.
      */
-    private static List<String> problems(List<OfKeyspace> all) {
-        List<OfKeyspace> failing = all.stream().filter(each -> !each.problems().isEmpty()).toList();
+    private static List<String> problemLines(List<KeyspaceBackup> all) {
+        List<KeyspaceBackup> failing =
+                all.stream().filter(each -> !each.problems().isEmpty()).toList();
         List<String> lines = new ArrayList<>();
-        for (OfKeyspace each : failing.subList(0, Math.min(failing.size(), PROBLEMS_MAX))) {
+        for (KeyspaceBackup each : failing.subList(0, Math.min(failing.size(), PROBLEMS_MAX))) {
             lines.add(
-                    Layout.safe(
+                    ResultFormat.escape(
                             "keyspace " + each.name() + ": " + String.join("; ", each.problems())));
         }
         if (failing.size() > PROBLEMS_MAX) {
@@ -198,30 +206,31 @@ public final class BackupControl {
     }
 
     /** Returns the lines of the status, each as a label and a text, in a mutable list. */
-    private static List<List<String>> facts(BackupStatus status) {
-        List<List<String>> facts = new ArrayList<>();
-        facts.add(fact("restorable", status.revision() == 0 ? "nothing" : restorableState(status)));
-        facts.add(fact("behind", seconds(status.lagSeconds())));
-        facts.add(
-                fact(
+    private static List<List<String>> statusRows(BackupStatus status) {
+        List<List<String>> rows = new ArrayList<>();
+        rows.add(row("restorable", status.revision() == 0 ? "nothing" : restorableState(status)));
+        rows.add(row("behind", seconds(status.lagSeconds())));
+        rows.add(
+                row(
                         "checked",
                         status.checkedSeconds() < 0
                                 ? "not yet"
                                 : seconds(status.checkedSeconds()) + " ago"));
         // copiedParts() is negative unless a full copy is in progress.
-        String running =
+        String copyProgress =
                 status.copiedParts() < 0
                         ? ""
                         : "; the next one has " + status.copiedParts() + " parts";
-        facts.add(fact("full copy", orNone(status.copyTime()) + running));
-        facts.add(fact("history", orNone(status.history())));
-        facts.add(fact("key", orNone(status.key())));
-        status.problems().forEach(problem -> facts.add(fact("problem", problem)));
-        return facts;
+        rows.add(row("full copy", orNone(status.copyTime()) + copyProgress));
+        // A history is a series of backups without a gap. The key is the encryption key.
+        rows.add(row("history", orNone(status.history())));
+        rows.add(row("key", orNone(status.key())));
+        status.problems().forEach(problem -> rows.add(row("problem", problem)));
+        return rows;
     }
 
-    private static List<String> fact(String name, String text) {
-        return List.of(name, Layout.safe(text));
+    private static List<String> row(String name, String text) {
+        return List.of(name, ResultFormat.escape(text));
     }
 
     private static String restorableState(BackupStatus status) {
@@ -237,48 +246,49 @@ public final class BackupControl {
     }
 
     private void backUpNow() throws CallFailure, ToolFailure {
-        Deadline end = Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS);
-        BackupStatus done = awaitBackup(end);
-        if (layout != Layout.JSON) {
+        Deadline deadline = Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS);
+        BackupStatus finalStatus = awaitBackup(deadline);
+        if (layout != ResultFormat.JSON) {
             console.println(
-                    Layout.safe(
+                    ResultFormat.escape(
                             "Backed up "
-                                    + restorableState(done)
+                                    + restorableState(finalStatus)
                                     + " in history "
-                                    + done.history()
+                                    + finalStatus.history()
                                     + "."));
             console.flush();
         }
-        List<OfKeyspace> keyspaceBackups =
+        List<KeyspaceBackup> keyspaceBackups =
                 coversKeyspaces
-                        ? keyspaces.now(flags.isOn("full"), end, this::printWaitReason)
+                        ? keyspaces.backUpNow(flags.isOn("full"), deadline, this::printWaitReason)
                         : List.of();
-        if (layout == Layout.JSON) {
-            console.println(json(done, keyspaceBackups));
+        if (layout == ResultFormat.JSON) {
+            console.println(json(finalStatus, keyspaceBackups));
         } else if (!keyspaceBackups.isEmpty()) {
             long complete =
                     keyspaceBackups.stream().filter(each -> each.problems().isEmpty()).count();
             console.println(
                     "Backed up " + complete + " of " + keyspaceBackups.size() + " keyspaces.");
         }
-        if (!problems(keyspaceBackups).isEmpty()) {
+        if (!problemLines(keyspaceBackups).isEmpty()) {
             throw ToolFailure.error(
                     "not all keyspaces are backed up:\n  "
-                            + String.join("\n  ", problems(keyspaceBackups)));
+                            + String.join("\n  ", problemLines(keyspaceBackups)));
         }
     }
 
     /**
-     * Waits until the chosen store is backed up. Looks for its leader again whenever that changes.
+     * Waits until the chosen store is backed up. Connects to the new leader after each change of
+     * leader.
      */
-    private BackupStatus awaitBackup(Deadline end) throws CallFailure, ToolFailure {
+    private BackupStatus awaitBackup(Deadline deadline) throws CallFailure, ToolFailure {
         boolean hasFoundLeader = false;
         do {
             try (EtcdClient leader = connectToLeader()) {
                 hasFoundLeader = true;
-                BackupStatus done = requestAndAwaitBackup(leader, end);
-                if (done != null) {
-                    return done;
+                BackupStatus finalStatus = requestAndAwaitBackup(leader, deadline);
+                if (finalStatus != null) {
+                    return finalStatus;
                 }
             } catch (CallFailure e) {
                 Status.Code code = e.status().getCode();
@@ -290,11 +300,11 @@ public final class BackupControl {
                 printWaitReason(e.text());
             }
             LockSupport.parkNanos(POLL_NANOS);
-        } while (!end.isExpired());
+        } while (!deadline.isExpired());
         StringBuilder error =
                 new StringBuilder(
                         "the backup has not finished within --timeout; see plinth ctl backup status");
-        lastProblems.forEach(problem -> error.append("\n  ").append(Layout.safe(problem)));
+        lastProblems.forEach(problem -> error.append("\n  ").append(ResultFormat.escape(problem)));
         throw ToolFailure.error(error.toString());
     }
 
@@ -302,21 +312,23 @@ public final class BackupControl {
      * Asks the leader to back up now, and waits until it has done so. Returns its status then, or
      * null if the time is up or the member no longer leads.
      */
-    private @Nullable BackupStatus requestAndAwaitBackup(EtcdClient leader, Deadline end)
+    private @Nullable BackupStatus requestAndAwaitBackup(EtcdClient leader, Deadline deadline)
             throws CallFailure, ToolFailure {
         boolean isFull = flags.isOn("full");
         // The backup must reach this log index. It is 0 if the member no longer leads.
-        long index =
-                ask(leader, InsightCalls.BACKUP_NOW, new BackupReport.Request(isFull))
+        long awaitedIndex =
+                callLeader(leader, InsightCalls.BACKUP_NOW, new BackupReport.Request(isFull))
                         .awaitedIndex();
-        while (index > 0) {
-            BackupStatus status = status(leader);
-            if (status.checkedIndex() >= index && (!isFull || status.copyIndex() >= index)) {
+        while (awaitedIndex > 0) {
+            BackupStatus status = fetchStatus(leader);
+            if (status.checkedIndex() >= awaitedIndex
+                    && (!isFull || status.copyIndex() >= awaitedIndex)) {
                 return status;
             }
             lastProblems = status.problems();
             lastProblems.forEach(this::printWaitReason);
             if (status.copiedParts() >= PARTS_PER_PROGRESS_LINE) {
+                // Round down, so that the text changes, and is printed, only once per step.
                 printWaitReason(
                         "the full copy has "
                                 + status.copiedParts()
@@ -324,7 +336,7 @@ public final class BackupControl {
                                         * PARTS_PER_PROGRESS_LINE
                                 + " parts");
             }
-            if (!status.isInCharge() || end.isExpired()) {
+            if (!status.isInCharge() || deadline.isExpired()) {
                 break;
             }
             LockSupport.parkNanos(POLL_NANOS);
@@ -334,19 +346,20 @@ public final class BackupControl {
 
     private void printWaitReason(String why) {
         if (printedReasons.add(why)) {
-            console.error("waiting: " + Layout.safe(why));
+            console.error("waiting: " + ResultFormat.escape(why));
         }
     }
 
-    private BackupStatus status(EtcdClient leader) throws CallFailure, ToolFailure {
-        return Objects.requireNonNull(ask(leader, InsightCalls.BACKUP_STATUS, Map.of()).status());
+    private BackupStatus fetchStatus(EtcdClient leader) throws CallFailure, ToolFailure {
+        return Objects.requireNonNull(
+                callLeader(leader, InsightCalls.BACKUP_STATUS, Map.of()).status());
     }
 
-    private BackupReport ask(
+    private BackupReport callLeader(
             EtcdClient leader, MethodDescriptor<StringValue, StringValue> method, Object request)
             throws CallFailure, ToolFailure {
         BackupReport report =
-                MemberRequests.askStore(
+                MemberRequests.callStore(
                         leader,
                         flags,
                         method,
@@ -374,14 +387,14 @@ public final class BackupControl {
         CallFailure failure = CallFailure.local("the cluster has no leader");
         // The list grows: each endpoint that does not lead adds the leader's URLs.
         for (int i = 0; i < endpoints.size(); i++) {
-            ClientSettings one = settings.withEndpoints(List.of(endpoints.get(i)));
-            try (EtcdClient client = EtcdClient.connect(one)) {
+            ClientSettings endpointSettings = settings.withEndpoints(List.of(endpoints.get(i)));
+            try (EtcdClient client = EtcdClient.connect(endpointSettings)) {
                 StatusResponse status = MemberRequests.status(client, flags);
                 coversKeyspaces = !flags.isGiven("keyspace") && OtherStores.countIn(status) > 0;
                 long leader = leaderId(client, status);
                 if (leader == status.getHeader().getMemberId()) {
                     // The caller needs a new client, because the try block closes this one.
-                    return EtcdClient.connect(one);
+                    return EtcdClient.connect(endpointSettings);
                 }
                 clientUrls(client, leader).stream()
                         .filter(url -> !endpoints.contains(url))
@@ -404,14 +417,14 @@ public final class BackupControl {
             return status.getLeader();
         }
         MemberReport report =
-                MemberRequests.askKeyspaces(
+                MemberRequests.callKeyspaceService(
                         client,
                         KeyspaceCalls.REPORT,
                         new MemberReport.Request(keyspace, MemberReport.Detail.REPLICAS),
                         MemberRequests.deadline(flags, /* moreMillis= */ 0),
                         MemberReport.class);
         try {
-            String id = Lookup.live(report.keyspaces(), keyspace, /* id= */ "").id();
+            String id = KeyspaceLookup.findLive(report.keyspaces(), keyspace, /* id= */ "").id();
             return report.replicas().stream()
                     .filter(replica ->
                             replica.keyspaceId().equals(id) && !replica.leader().isEmpty())

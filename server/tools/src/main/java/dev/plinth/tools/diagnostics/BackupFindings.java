@@ -32,15 +32,14 @@ final class BackupFindings {
             if (memberFindings != null && !hasFinding(memberFindings, RuleEvaluation.NO_BACKUP)) {
                 withBackup.add(memberFindings);
             } else if (memberFindings != null && !member.getIsLearner()) {
-                votersWithoutBackup.add(ClusterFindings.name(id, members));
+                votersWithoutBackup.add(ClusterFindings.memberName(id, members));
             }
         }
         if (votersWithoutBackup.isEmpty() || withBackup.isEmpty()) {
             return List.of();
         }
         // A follower with --backup-url reports BACKUP_BY_LEADER. If every member with that flag is
-        // a
-        // follower, then none of the examined members makes the backup.
+        // a follower, then none of the examined members makes the backup.
         String names = String.join(", ", votersWithoutBackup.stream().sorted().toList());
         return List.of(
                 Diagnosis.of(

@@ -21,39 +21,43 @@ import java.util.stream.Collectors;
 /**
  * The result of {@code plinth ctl doctor}: the findings of all members, merged into one list.
  *
- * @param level the severity of the worst finding, apart from those about whether etcd could replace
- *     the members
+ * @param level the severity of the worst finding. Findings of the topic {@link
+ *     RuleEvaluation#WAY_BACK_TOPIC}, which say whether the cluster could return to etcd, do not
+ *     count
  * @param findings the findings, with the worst first
  */
-record ClusterFindings(Severity level, List<Shared> findings) {
+record ClusterFindings(Severity level, List<MergedFinding> findings) {
     /**
      * A finding, with the members that have it.
      *
      * @param members the names of those members; empty if the finding is about the whole cluster,
      *     or its level is OK
      */
-    record Shared(Severity level, String topic, List<String> members, String text, String remedy) {}
+    record MergedFinding(
+            Severity level, String topic, List<String> members, String text, String remedy) {}
 
     /**
      * Combines what the members have found, and adds what no member can see alone.
      *
      * @param examined the findings of each examined member, by its ID
-     * @param missing findings about endpoints that could not be examined
+     * @param unexaminedWarnings findings about endpoints that could not be examined
      */
     static ClusterFindings of(
-            List<Member> members, Map<String, MemberFindings> examined, List<Diagnosis> missing) {
+            List<Member> members,
+            Map<String, MemberFindings> examined,
+            List<Diagnosis> unexaminedWarnings) {
         Map<Diagnosis, List<String>> membersByFinding = new LinkedHashMap<>();
-        for (Diagnosis finding : clusterWideFindings(members, examined, missing)) {
+        for (Diagnosis finding : clusterWideFindings(members, examined, unexaminedWarnings)) {
             membersByFinding.put(finding, new ArrayList<>());
         }
         examined.forEach((id, memberFindings) -> {
             for (Diagnosis finding : memberFindings.findings()) {
                 membersByFinding
                         .computeIfAbsent(finding, _ -> new ArrayList<>())
-                        .add(name(id, members));
+                        .add(memberName(id, members));
             }
         });
-        // Among findings of one level and topic, a larger figure() is worse.
+        // Among findings of one level and topic, the one with the larger measured value is worse.
         List<Diagnosis> ordered =
                 membersByFinding.keySet().stream()
                         .sorted(
@@ -61,12 +65,12 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                                         .thenComparingDouble(finding -> -finding.figure()))
                         .toList();
         Set<String> mentionedTopics = new HashSet<>();
-        List<Shared> shown = new ArrayList<>();
+        List<MergedFinding> shown = new ArrayList<>();
         for (Diagnosis finding : ordered) {
-            boolean isFirst = mentionedTopics.add(finding.topic());
-            // Show an OK finding only if its topic has no line yet. Because of the order, that line
-            // has the figures of the worst member.
-            if (isFirst || finding.level() != Severity.OK) {
+            boolean isFirstOfTopic = mentionedTopics.add(finding.topic());
+            // Show an OK finding only if its topic has no line yet. The worst finding comes first,
+            // so an OK line shows the values of the worst member.
+            if (isFirstOfTopic || finding.level() != Severity.OK) {
                 List<String> names =
                         finding.level() == Severity.OK
                                 ? List.of()
@@ -74,7 +78,7 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                                         .sorted()
                                         .toList();
                 shown.add(
-                        new Shared(
+                        new MergedFinding(
                                 finding.level(),
                                 finding.topic(),
                                 names,
@@ -82,17 +86,17 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                                 finding.remedy()));
             }
         }
-        // The topic "members" always has a finding, so one is left.
-        Shared worst =
+        // The topic "members" always has a finding, so orElseThrow() cannot fail.
+        MergedFinding worst =
                 shown.stream()
-                        .filter(finding -> !finding.topic().equals(RuleEvaluation.WAY_BACK))
+                        .filter(finding -> !finding.topic().equals(RuleEvaluation.WAY_BACK_TOPIC))
                         .findFirst()
                         .orElseThrow();
         return new ClusterFindings(worst.level(), shown);
     }
 
     /** Returns a member's name, escaped for printing, or its ID if it has no name. */
-    static String name(String id, List<Member> members) {
+    static String memberName(String id, List<Member> members) {
         return members.stream()
                 .filter(member ->
                         MemberIds.text(member.getID()).equals(id) && !member.getName().isEmpty())
@@ -102,8 +106,10 @@ record ClusterFindings(Severity level, List<Shared> findings) {
     }
 
     private static List<Diagnosis> clusterWideFindings(
-            List<Member> members, Map<String, MemberFindings> examined, List<Diagnosis> missing) {
-        List<Diagnosis> findings = new ArrayList<>(missing);
+            List<Member> members,
+            Map<String, MemberFindings> examined,
+            List<Diagnosis> unexaminedWarnings) {
+        List<Diagnosis> findings = new ArrayList<>(unexaminedWarnings);
         findings.addAll(BackupFindings.of(members, examined));
         long voters = members.stream().filter(member -> !member.getIsLearner()).count();
         if (voters > 0 && voters % 2 == 0) {
@@ -115,15 +121,17 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                             "Add a member, or remove one."));
         }
         for (Member member : members) {
-            // Skip a learner that was not examined: another finding says so, and it may be a read
-            // replica, which is meant to stay a learner.
+            // Suggest a promotion only for a learner that is known not to be a read replica,
+            // because replicas are meant to stay learners. A member that was not examined has its
+            // own finding.
             MemberFindings memberFindings = examined.get(MemberIds.text(member.getID()));
             if (member.getIsLearner() && memberFindings != null && !memberFindings.isReplica()) {
                 findings.add(
                         Diagnosis.of(
                                 Severity.NOTE,
                                 "members",
-                                name(MemberIds.text(member.getID()), members) + " is a learner",
+                                memberName(MemberIds.text(member.getID()), members)
+                                        + " is a learner",
                                 "If it is meant to vote: plinth ctl member promote "
                                         + MemberIds.text(member.getID())));
             }
@@ -136,18 +144,19 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                                 ? ", 1 of them a replica"
                                 : ", " + replicas + " of them replicas";
         findings.add(
-                Diagnosis.fine(
+                Diagnosis.ok(
                         "members", examined.size() + " examined" + replicaSuffix, /* figure= */ 0));
-        Map<String, List<String>> versions = new TreeMap<>();
+        Map<String, List<String>> membersByVersion = new TreeMap<>();
         examined.forEach((id, memberFindings) ->
-                versions.computeIfAbsent(memberFindings.version(), _ -> new ArrayList<>())
-                        .add(name(id, members)));
-        if (versions.size() > 1) {
+                membersByVersion
+                        .computeIfAbsent(memberFindings.version(), _ -> new ArrayList<>())
+                        .add(memberName(id, members)));
+        if (membersByVersion.size() > 1) {
             findings.add(
                     Diagnosis.of(
                             Severity.WARNING,
                             "versions",
-                            versions.entrySet().stream()
+                            membersByVersion.entrySet().stream()
                                     .map(version ->
                                             SafeText.of(version.getKey())
                                                     + " on "
@@ -165,22 +174,22 @@ record ClusterFindings(Severity level, List<Shared> findings) {
     String text() {
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < findings.size(); i++) {
-            Shared finding = findings.get(i);
+            MergedFinding finding = findings.get(i);
             String who =
                     finding.members().isEmpty() ? "" : String.join(", ", finding.members()) + ": ";
             text.append(
                     "%-8s %-13s %s\n"
                             .formatted(
                                     finding.level().name().toLowerCase(Locale.ROOT),
-                                    Layout.safe(finding.topic()),
-                                    Layout.safe(who + finding.text())));
-            boolean isRepeated =
+                                    ResultFormat.escape(finding.topic()),
+                                    ResultFormat.escape(who + finding.text())));
+            boolean nextHasSameRemedy =
                     i + 1 < findings.size()
                             && findings.get(i + 1).remedy().equals(finding.remedy());
-            if (!finding.remedy().isEmpty() && !isRepeated) {
+            if (!finding.remedy().isEmpty() && !nextHasSameRemedy) {
                 text.repeat(' ', 9)
                         .append("-> ")
-                        .append(Layout.safe(finding.remedy()))
+                        .append(ResultFormat.escape(finding.remedy()))
                         .append('\n');
             }
         }

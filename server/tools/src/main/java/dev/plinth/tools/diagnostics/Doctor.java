@@ -31,21 +31,21 @@ import java.util.stream.Stream;
  */
 public final class Doctor {
     // The exit codes follow the convention of monitoring plugins.
-    private static final int HAS_WARNINGS = 1;
-    private static final int HAS_ERRORS = 2;
-    private static final int UNKNOWN = 3;
+    private static final int EXIT_WARNINGS = 1;
+    private static final int EXIT_ERRORS = 2;
+    private static final int EXIT_UNKNOWN = 3;
 
     private final ParsedFlags flags;
     private final Console console;
     private final ClientSettings settings;
-    private final Layout layout;
+    private final ResultFormat layout;
     private final InsightRequest request;
 
     /** The result of each endpoint that was tried, by its address. */
-    private final Map<String, EndpointFindings> results = new LinkedHashMap<>();
+    private final Map<String, EndpointFindings> resultsByAddress = new LinkedHashMap<>();
 
     /** The findings of each member that could be examined, by its ID. */
-    private final Map<String, MemberFindings> examined = new LinkedHashMap<>();
+    private final Map<String, MemberFindings> findingsByMemberId = new LinkedHashMap<>();
 
     /** Checks the flags. */
     public Doctor(ParsedFlags flags, Console console, ClientSettings settings)
@@ -53,7 +53,7 @@ public final class Doctor {
         this.flags = flags;
         this.console = console;
         this.settings = settings;
-        this.layout = Layout.of(flags);
+        this.layout = ResultFormat.of(flags);
         long seconds = TimeUnit.NANOSECONDS.toSeconds(flags.nanos("since"));
         if (seconds < SlowCallReport.SECONDS_MIN || seconds > SlowCallReport.SECONDS_MAX) {
             throw new CommandFailure("--since must be between 10s and 10m");
@@ -75,7 +75,7 @@ public final class Doctor {
     public void run() throws ToolFailure {
         examine(settings.endpoints());
         List<Member> members =
-                results.values().stream()
+                resultsByAddress.values().stream()
                         .map(EndpointFindings::members)
                         .filter(list -> !list.isEmpty())
                         .findFirst()
@@ -84,12 +84,12 @@ public final class Doctor {
                 unexamined(members)
                         .flatMap(member -> member.getClientURLsList().stream())
                         .toList());
-        if (examined.isEmpty()) {
+        if (findingsByMemberId.isEmpty()) {
             throw new ToolFailure(
-                    UNKNOWN,
-                    results.values().stream()
+                    EXIT_UNKNOWN,
+                    resultsByAddress.values().stream()
                             .map(result ->
-                                    Layout.safe(
+                                    ResultFormat.escape(
                                             "cannot examine "
                                                     + result.endpoint()
                                                     + ": "
@@ -98,23 +98,28 @@ public final class Doctor {
         }
         if (flags.isOn("slow-calls")) {
             SlowCallTables tables =
-                    SlowCallTables.of(members, examined.values(), unexaminedWarnings(members));
-            console.print(layout == Layout.JSON ? Layout.json(tables) + "\n" : tables.text(layout));
+                    SlowCallTables.of(
+                            members, findingsByMemberId.values(), unexaminedWarnings(members));
+            console.print(
+                    layout == ResultFormat.JSON
+                            ? ResultFormat.json(tables) + "\n"
+                            : tables.text(layout));
             // A finding on this topic shows that the cluster has keyspaces.
-            if (examined.values().stream()
+            if (findingsByMemberId.values().stream()
                     .flatMap(memberFindings -> memberFindings.findings().stream())
-                    .anyMatch(finding -> finding.topic().equals(RuleEvaluation.KEYSPACES))) {
+                    .anyMatch(finding -> finding.topic().equals(RuleEvaluation.KEYSPACES_TOPIC))) {
                 console.error(
                         "Note: this covers only the main store. Keyspaces keep no record of their slow calls.");
             }
             return;
         }
         ClusterFindings findings =
-                ClusterFindings.of(members, examined, unexaminedWarnings(members));
-        console.print(layout == Layout.JSON ? Layout.json(findings) + "\n" : findings.text());
+                ClusterFindings.of(members, findingsByMemberId, unexaminedWarnings(members));
+        console.print(
+                layout == ResultFormat.JSON ? ResultFormat.json(findings) + "\n" : findings.text());
         if (findings.level().compareTo(Severity.WARNING) >= 0) {
             throw ToolFailure.silent(
-                    findings.level() == Severity.ERROR ? HAS_ERRORS : HAS_WARNINGS);
+                    findings.level() == Severity.ERROR ? EXIT_ERRORS : EXIT_WARNINGS);
         }
     }
 
@@ -124,31 +129,32 @@ public final class Doctor {
 
     /** Examines the endpoints that have no result yet, in parallel, and records their results. */
     private void examine(List<String> endpoints) {
-        List<String> fresh =
+        List<String> newEndpoints =
                 endpoints.stream()
-                        .filter(endpoint -> !results.containsKey(address(endpoint)))
+                        .filter(endpoint -> !resultsByAddress.containsKey(address(endpoint)))
                         .toList();
         for (EndpointFindings result :
                 MemberRequests.inParallel(
-                        fresh,
+                        newEndpoints,
                         endpoint -> EndpointFindings.examine(endpoint, settings, flags, request))) {
-            results.put(address(result.endpoint()), result);
-            if (result.checkup() != null) {
-                examined.putIfAbsent(result.checkup().member(), result.checkup());
+            resultsByAddress.put(address(result.endpoint()), result);
+            if (result.memberFindings() != null) {
+                findingsByMemberId.putIfAbsent(
+                        result.memberFindings().member(), result.memberFindings());
             }
         }
     }
 
     private Stream<Member> unexamined(List<Member> members) {
         return members.stream()
-                .filter(member -> !examined.containsKey(MemberIds.text(member.getID())));
+                .filter(member -> !findingsByMemberId.containsKey(MemberIds.text(member.getID())));
     }
 
     /** Returns a warning for each member and each endpoint that could not be examined. */
     private List<Diagnosis> unexaminedWarnings(List<Member> members) {
         List<Diagnosis> findings = new ArrayList<>();
         for (Member member : unexamined(members).toList()) {
-            String name = ClusterFindings.name(MemberIds.text(member.getID()), members);
+            String name = ClusterFindings.memberName(MemberIds.text(member.getID()), members);
             if (member.getClientURLsCount() == 0) {
                 findings.add(
                         Diagnosis.of(
@@ -161,7 +167,7 @@ public final class Doctor {
                         cannotExamineWarning(
                                 name + " at ",
                                 Objects.requireNonNull(
-                                        results.get(address(member.getClientURLs(0))))));
+                                        resultsByAddress.get(address(member.getClientURLs(0))))));
             }
         }
         Set<String> advertised =
@@ -169,8 +175,8 @@ public final class Doctor {
                         .flatMap(member -> member.getClientURLsList().stream())
                         .map(Doctor::address)
                         .collect(Collectors.toSet());
-        results.forEach((address, result) -> {
-            if (result.checkup() == null && !advertised.contains(address)) {
+        resultsByAddress.forEach((address, result) -> {
+            if (result.memberFindings() == null && !advertised.contains(address)) {
                 findings.add(cannotExamineWarning(/* memberPrefix= */ "", result));
             }
         });

@@ -30,26 +30,26 @@ import java.util.List;
 
 /**
  * Runs {@code plinth ctl du}, which shows how much space the keys of each prefix take. A Plinth
- * member measures itself. From a server that cannot, such as etcd, the command reads all keys. With
- * {@code --file}, it reads a database file.
+ * member measures itself. If the server cannot do that, as with etcd, the command reads all keys.
+ * With {@code --file}, it reads a database file.
  */
 public final class Du {
     private static final long LOCK_WAIT_NANOS = 1_000_000_000L;
 
     private final ParsedFlags flags;
     private final Console console;
-    private final Layout layout;
+    private final ResultFormat layout;
     private final InsightRequest request;
 
-    /** Tells the user that the output leaves out the keyspaces, if it has learned of any. */
+    /** Tells the user that the output leaves out the keyspaces, if the cluster has any. */
     private final MainStoreNote mainStoreNote = new MainStoreNote();
 
     /** Checks the flags. */
     public Du(ParsedFlags flags, Console console) throws ToolFailure, CommandFailure {
         this.flags = flags;
         this.console = console;
-        this.layout = Layout.of(flags);
-        this.request = MemberRequests.request(flags, /* millis= */ 0);
+        this.layout = ResultFormat.of(flags);
+        this.request = MemberRequests.insightRequest(flags, /* intervalMillis= */ 0);
         if (flags.isGiven("file") && flags.isGiven("keyspace")) {
             throw new CommandFailure("give either --file or --keyspace");
         }
@@ -65,27 +65,27 @@ public final class Du {
                 flags.isGiven("file")
                         ? measureFile(directory.resolve(flags.text("file")))
                         : measureCluster(settings);
-        if (layout == Layout.JSON) {
-            console.println(Layout.json(report));
+        if (layout == ResultFormat.JSON) {
+            console.println(ResultFormat.json(report));
         } else {
             print(report);
         }
         if (flags.isGiven("file")) {
             // If --file is a data directory with keyspaces, print that they were left out.
-            MainStoreNote.ofDirectory(directory.resolve(flags.text("file")), console, "--file");
+            MainStoreNote.printForDataDirectory(
+                    directory.resolve(flags.text("file")), console, "--file");
         } else if (!flags.isGiven("keyspace")) {
-            mainStoreNote.print(console, MainStoreNote.FLAG);
+            mainStoreNote.printIfNeeded(console, MainStoreNote.ADVICE_KEYSPACE_FLAG);
         }
     }
 
     private SpaceReport measureCluster(ClientSettings settings) throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
             // By default, the measurement has no time limit, so check first that the server
-            // responds.
-            // Its status also tells whether there are keyspaces.
-            var _ = mainStoreNote.read(MemberRequests.status(client, flags));
+            // responds. Its status also tells whether there are keyspaces.
+            var _ = mainStoreNote.recordKeyspaceCount(MemberRequests.status(client, flags));
             SpaceReport report =
-                    MemberRequests.askStore(
+                    MemberRequests.callStore(
                             client,
                             flags,
                             InsightCalls.DU,
@@ -99,7 +99,7 @@ public final class Du {
             }
             console.error(
                     "This server does not measure itself, so du reads all values. For the history, save a snapshot and use --file.");
-            try (WorkProgress progress = WorkProgress.counting(console, "keys")) {
+            try (WorkProgress progress = WorkProgress.ofItems(console, "keys")) {
                 return SpaceReport.of(
                         new RangeScan(client, flags, progress).measure(request),
                         /* hasHistory= */ false);
@@ -109,11 +109,11 @@ public final class Du {
         }
     }
 
-    private SpaceReport measureFile(Path given) throws ToolFailure {
+    private SpaceReport measureFile(Path fileOrDataDirectory) throws ToolFailure {
         Path file =
-                Files.isDirectory(given)
-                        ? given.resolve("member").resolve("snap").resolve("db")
-                        : given;
+                Files.isDirectory(fileOrDataDirectory)
+                        ? fileOrDataDirectory.resolve("member").resolve("snap").resolve("db")
+                        : fileOrDataDirectory;
         if (!Files.isRegularFile(file)) {
             throw ToolFailure.error(file + ": no such file");
         }
@@ -128,7 +128,7 @@ public final class Du {
             Usage usage =
                     FileUsage.of(
                             read,
-                            request.levels(),
+                            request.validateAndGetLevels(),
                             request.limit(),
                             done -> progress.update(done, size));
             return SpaceReport.of(usage, /* hasHistory= */ true);
@@ -142,7 +142,7 @@ public final class Du {
     private void print(SpaceReport report) {
         List<List<String>> rows = new ArrayList<>();
         for (Share share : report.prefixes()) {
-            rows.add(row(share, Layout.safe(share.prefix()), report));
+            rows.add(row(share, ResultFormat.escape(share.prefix()), report));
         }
         if (report.rest().bytes() > 0) {
             rows.add(row(report.rest(), "(others)", report));

@@ -21,7 +21,7 @@ import dev.plinth.steward.survey.AutopilotStatus;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.client.PageConnection;
+import dev.plinth.tools.client.HttpPageReader;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Instant;
@@ -35,16 +35,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * The result of examining one endpoint for {@code plinth ctl doctor}.
  *
- * @param checkup the findings about the member; null if the endpoint could not be examined
+ * @param memberFindings the findings about the member; null if the endpoint could not be examined
  * @param failure why the endpoint could not be examined; otherwise empty
  * @param isRefused whether the endpoint has responded, but refuses this user or does not serve its
  *     metrics
- * @param members the cluster's members as the endpoint knows them; empty for a learner, unless it
- *     is a read replica, which serves all calls
+ * @param members the cluster's members as the endpoint knows them; empty if the endpoint is an
+ *     ordinary learner, which does not serve the member list
  */
 record EndpointFindings(
         String endpoint,
-        @Nullable MemberFindings checkup,
+        @Nullable MemberFindings memberFindings,
         String failure,
         boolean isRefused,
         List<Member> members) {
@@ -52,7 +52,7 @@ record EndpointFindings(
      * The election timeout that is assumed for an etcd member. It is the default, because etcd's
      * API does not tell the real one.
      */
-    private static final double ELECTION_SECONDS = 1;
+    private static final double ELECTION_TIMEOUT_SECONDS = 1;
 
     private static final Pattern ALARM = Pattern.compile("alarm:(\\w+)");
 
@@ -64,34 +64,34 @@ record EndpointFindings(
             StatusResponse status = MemberRequests.status(client, flags);
             // An ordinary learner does not serve the member list.
             if (!status.getIsLearner()) {
-                members = members(client, flags);
+                members = fetchMembers(client, flags);
             }
-            MemberFindings checkup =
-                    MemberRequests.askStore(
+            MemberFindings memberFindings =
+                    MemberRequests.callStore(
                             client,
                             flags,
                             InsightCalls.DOCTOR,
                             request,
                             MemberRequests.deadline(flags, /* moreMillis= */ 0),
                             MemberFindings.class);
-            if (checkup == null) {
+            if (memberFindings == null) {
                 // The server does not have Plinth's doctor call.
                 byte[] page =
-                        PageConnection.read(
+                        HttpPageReader.read(
                                 endpoint,
                                 "/metrics",
                                 settings,
                                 MemberRequests.timeoutMillis(flags));
-                checkup = fromOutside(status, members, new String(page, UTF_8));
+                memberFindings = fromMetrics(status, members, new String(page, UTF_8));
             } else {
                 // A read replica is a learner that does serve the member list.
-                if (checkup.isReplica()) {
-                    members = members(client, flags);
+                if (memberFindings.isReplica()) {
+                    members = fetchMembers(client, flags);
                 }
-                checkup = withExtraFindings(checkup, status, members, client, flags);
+                memberFindings = withExtraFindings(memberFindings, status, members, client, flags);
             }
             return new EndpointFindings(
-                    endpoint, checkup, /* failure= */ "", /* isRefused= */ false, members);
+                    endpoint, memberFindings, /* failure= */ "", /* isRefused= */ false, members);
         } catch (CallFailure e) {
             Status.Code code = e.status().getCode();
             boolean isRefused =
@@ -99,12 +99,12 @@ record EndpointFindings(
                             || code == Status.Code.INVALID_ARGUMENT
                             || code == Status.Code.UNAUTHENTICATED;
             return new EndpointFindings(
-                    endpoint, /* checkup= */ null, e.text(), isRefused, members);
+                    endpoint, /* memberFindings= */ null, e.text(), isRefused, members);
         } catch (IOException e) {
             // The calls have worked, and only the metrics could not be read.
             return new EndpointFindings(
                     endpoint,
-                    /* checkup= */ null,
+                    /* memberFindings= */ null,
                     String.valueOf(e.getMessage()),
                     /* isRefused= */ true,
                     members);
@@ -116,13 +116,13 @@ record EndpointFindings(
      * the keyspaces, and about whether etcd could replace the member.
      */
     private static MemberFindings withExtraFindings(
-            MemberFindings checkup,
+            MemberFindings memberFindings,
             StatusResponse status,
             List<Member> members,
             EtcdClient client,
             ParsedFlags flags)
             throws CallFailure {
-        List<Diagnosis> findings = new ArrayList<>(checkup.findings());
+        List<Diagnosis> findings = new ArrayList<>(memberFindings.findings());
         if (!flags.isOn("slow-calls")) {
             findings.addAll(
                     StewardFindings.of(
@@ -131,7 +131,7 @@ record EndpointFindings(
         }
         if (MemberRequests.keyspace(flags).isEmpty() && !flags.isOn("slow-calls")) {
             MemberReport report =
-                    MemberRequests.ask(
+                    MemberRequests.callIfSupported(
                             client,
                             KeyspaceCalls.REPORT,
                             new MemberReport.Request(
@@ -140,19 +140,21 @@ record EndpointFindings(
                             MemberReport.class);
             if (report != null) {
                 // Replace the summary about the keyspaces by the detailed findings.
-                findings.removeIf(summary -> summary.topic().equals(RuleEvaluation.KEYSPACES));
+                findings.removeIf(
+                        summary -> summary.topic().equals(RuleEvaluation.KEYSPACES_TOPIC));
                 findings.addAll(report.findings());
             }
-            findings.addAll(WayBack.ask(client, flags, status, members, checkup.isReplica()));
+            findings.addAll(
+                    WayBack.examine(client, flags, status, members, memberFindings.isReplica()));
         }
-        // Take the ID from the status. With --keyspace, the checkup has the ID of the keyspace's
+        // Take the ID from the status. With --keyspace, memberFindings has the ID of the keyspace's
         // replica on this member, which may differ.
         return new MemberFindings(
                 MemberIds.text(status.getHeader().getMemberId()),
-                checkup.version(),
+                memberFindings.version(),
                 findings,
-                checkup.isReplica(),
-                checkup.slowCalls());
+                memberFindings.isReplica(),
+                memberFindings.slowCalls());
     }
 
     /**
@@ -162,7 +164,7 @@ record EndpointFindings(
      */
     private static @Nullable AutopilotStatus stewardStatus(EtcdClient client, ParsedFlags flags) {
         try {
-            return MemberRequests.askStore(
+            return MemberRequests.callStore(
                     client,
                     flags,
                     InsightCalls.AUTOPILOT_STATUS,
@@ -174,7 +176,8 @@ record EndpointFindings(
         }
     }
 
-    private static List<Member> members(EtcdClient client, ParsedFlags flags) throws CallFailure {
+    private static List<Member> fetchMembers(EtcdClient client, ParsedFlags flags)
+            throws CallFailure {
         return client.call(
                         ClusterGrpc.getMemberListMethod(),
                         MemberListRequest.getDefaultInstance(),
@@ -185,19 +188,19 @@ record EndpointFindings(
     /**
      * Examines a member that cannot examine itself, such as etcd, by its status and its metrics.
      */
-    private static MemberFindings fromOutside(
+    private static MemberFindings fromMetrics(
             StatusResponse status, List<Member> members, String metrics) throws IOException {
         if (!metrics.contains("etcd_server_has_leader")) {
             throw new IOException("its client URL does not serve a member's /metrics");
         }
-        long own = status.getHeader().getMemberId();
-        return RuleEvaluation.of(
+        long memberId = status.getHeader().getMemberId();
+        return RuleEvaluation.evaluate(
                 new MemberFacts(
-                        MemberIds.text(own),
+                        MemberIds.text(memberId),
                         "etcd " + status.getVersion(),
                         new MetricsPage(metrics),
                         members.stream()
-                                .filter(member -> member.getID() != own)
+                                .filter(member -> member.getID() != memberId)
                                 .collect(
                                         Collectors.toMap(
                                                 member -> MemberIds.text(member.getID()),
@@ -206,7 +209,7 @@ record EndpointFindings(
                                 .results()
                                 .map(alarm -> alarm.group(1))
                                 .collect(Collectors.toSet()),
-                        ELECTION_SECONDS,
+                        ELECTION_TIMEOUT_SECONDS,
                         Instant.now().getEpochSecond()));
     }
 }

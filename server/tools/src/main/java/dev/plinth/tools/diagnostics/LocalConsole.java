@@ -12,7 +12,7 @@ import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.client.PageConnection;
+import dev.plinth.tools.client.HttpPageReader;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusException;
 import java.io.IOException;
@@ -35,31 +35,31 @@ public final class LocalConsole {
     private static final long SLOW_CALL_MILLIS = 300_000;
 
     private final ParsedFlags flags;
-    private final Console console;
+    private final Console terminal;
     private final int port;
 
     /** Checks the flags. */
-    public LocalConsole(ParsedFlags flags, Console console) throws CommandFailure {
+    public LocalConsole(ParsedFlags flags, Console terminal) throws CommandFailure {
         this.flags = flags;
-        this.console = console;
+        this.terminal = terminal;
         this.port = flags.count("port", /* min= */ 0, /* max= */ 65_535);
     }
 
     /** Serves the console of the first endpoint, until the thread is interrupted. */
     public void run(ClientSettings settings) throws ToolFailure {
-        ClientSettings first =
+        ClientSettings firstEndpointSettings =
                 settings.withEndpoints(settings.endpoints().stream().limit(1).toList());
-        try (EtcdClient client = EtcdClient.connect(first)) {
+        try (EtcdClient client = EtcdClient.connect(firstEndpointSettings)) {
             // Make one call now, because a wrong certificate or a missing login is easier to
             // understand in the terminal than in the browser.
             var _ = MemberRequests.status(client, flags);
-            serve(new Connected(client, flags));
+            serve(new MemberUpstream(client, flags));
         } catch (CallFailure e) {
             throw ToolFailure.error(e.text());
         }
     }
 
-    private void serve(Connected member) throws ToolFailure {
+    private void serve(MemberUpstream member) throws ToolFailure {
         byte[] secret = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(secret);
         String key = HexFormat.of().formatHex(secret);
@@ -71,13 +71,13 @@ public final class LocalConsole {
                                 /* tls= */ null,
                                 new ConsoleRelay(member, key, Thread::startVirtualThread))) {
             // A browser does not send the part after the hash sign, so it is in no log or referrer.
-            console.println(
+            terminal.println(
                     "http://127.0.0.1:"
                             + ((InetSocketAddress) listener.address()).getPort()
                             + "/console#key="
                             + key);
-            console.flush();
-            console.error(
+            terminal.flush();
+            terminal.error(
                     "Open this address in a browser. Whoever has it can read what you can read, until you press Ctrl-C.");
             // Nothing counts this latch down, so only an interrupt ends the wait.
             new CountDownLatch(1).await();
@@ -89,7 +89,7 @@ public final class LocalConsole {
     }
 
     /** Passes the relay's calls and requests for pages on to the member. */
-    private record Connected(EtcdClient client, ParsedFlags flags)
+    private record MemberUpstream(EtcdClient client, ParsedFlags flags)
             implements ConsoleRelay.Upstream {
         @Override
         public Message call(MethodDescriptor<Message, Message> method, Message request)
@@ -108,7 +108,7 @@ public final class LocalConsole {
         @Override
         public byte[] page(String pathAndQuery) throws IOException {
             ClientSettings settings = client.settings();
-            return PageConnection.read(
+            return HttpPageReader.read(
                     settings.endpoints().getFirst(),
                     pathAndQuery,
                     settings,

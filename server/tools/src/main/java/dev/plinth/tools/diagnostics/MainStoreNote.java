@@ -21,24 +21,25 @@ import java.util.stream.Stream;
  */
 public final class MainStoreNote {
     /** The advice for commands that report health, sizes and alarms. */
-    public static final String STATUS = "plinth ctl keyspace status shows them.";
+    public static final String ADVICE_KEYSPACE_STATUS = "plinth ctl keyspace status shows them.";
 
     /** The advice for commands that also work at a keyspace's address. */
-    public static final String ENDPOINTS = "For one of them, give its address in --endpoints.";
+    public static final String ADVICE_ENDPOINTS =
+            "For one of them, give its address in --endpoints.";
 
     /** The advice for commands that have the flag {@code --keyspace}. */
-    public static final String FLAG = "For one of them, add --keyspace NAME.";
+    public static final String ADVICE_KEYSPACE_FLAG = "For one of them, add --keyspace NAME.";
 
     /**
      * The time limit for asking a member. It is short, because the command has done its work by
      * then, and should not wait for a member that has gone.
      */
-    private static final long ASK_TIMEOUT_SECONDS = 2;
+    private static final long STATUS_TIMEOUT_SECONDS = 2;
 
     private final AtomicLong keyspaceCount = new AtomicLong();
 
     /** Learns the number of keyspaces from a member's status, and returns that status. */
-    public StatusResponse read(StatusResponse status) {
+    public StatusResponse recordKeyspaceCount(StatusResponse status) {
         keyspaceCount.accumulateAndGet(OtherStores.countIn(status), Math::max);
         return status;
     }
@@ -47,17 +48,17 @@ public final class MainStoreNote {
      * Asks a member for its status, to learn the number of keyspaces. Returns the status, which is
      * empty if the call fails.
      */
-    public StatusResponse ask(EtcdClient client) {
-        return ask(client, Deadline.after(ASK_TIMEOUT_SECONDS, TimeUnit.SECONDS));
+    public StatusResponse fetchStatus(EtcdClient client) {
+        return fetchStatus(client, Deadline.after(STATUS_TIMEOUT_SECONDS, TimeUnit.SECONDS));
     }
 
     /**
-     * Asks like {@link #ask(EtcdClient)}, but with the command's own deadline. This is for a
+     * Like {@link #fetchStatus(EtcdClient)}, but with the command's own deadline. This is for a
      * command whose result depends on the status.
      */
-    public StatusResponse ask(EtcdClient client, Deadline deadline) {
+    public StatusResponse fetchStatus(EtcdClient client, Deadline deadline) {
         try {
-            return read(
+            return recordKeyspaceCount(
                     client.call(
                             MaintenanceGrpc.getStatusMethod(),
                             StatusRequest.getDefaultInstance(),
@@ -68,10 +69,10 @@ public final class MainStoreNote {
     }
 
     /** Asks a member, and prints the note if its cluster has keyspaces. */
-    public static void after(EtcdClient client, Console console, String advice) {
+    public static void printForCluster(EtcdClient client, Console console, String advice) {
         MainStoreNote note = new MainStoreNote();
-        var _ = note.ask(client);
-        note.print(console, advice);
+        var _ = note.fetchStatus(client);
+        note.printIfNeeded(console, advice);
     }
 
     /**
@@ -79,8 +80,8 @@ public final class MainStoreNote {
      *
      * @param flag the command's flag that takes a data directory, for the advice
      */
-    public static void ofDirectory(Path data, Console console, String flag) {
-        Path folder = data.resolve("keyspaces");
+    public static void printForDataDirectory(Path dataDir, Console console, String flag) {
+        Path folder = dataDir.resolve("keyspaces");
         File[] replicas = folder.toFile().listFiles(each -> new File(each, "member").isDirectory());
         if (replicas != null) {
             MainStoreNote note = new MainStoreNote();
@@ -90,7 +91,7 @@ public final class MainStoreNote {
                     Stream.of(replicas)
                             .filter(each -> each.getName().matches("[^.]+\\.[0-9a-f]+"))
                             .count());
-            note.print(
+            note.printIfNeeded(
                     console, "For one of them, give its folder in " + folder + " as " + flag + ".");
         }
     }
@@ -100,7 +101,7 @@ public final class MainStoreNote {
      *
      * @param advice a sentence that says how to do the same for the keyspaces
      */
-    public void print(Console console, String advice) {
+    public void printIfNeeded(Console console, String advice) {
         long count = keyspaceCount.get();
         if (count > 0) {
             console.flush();

@@ -29,8 +29,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Helpers with which Plinth's own {@code ctl} commands call a member. Most of these calls send and
- * return a JSON document in a {@code StringValue}.
+ * Helpers with which Plinth's own {@code ctl} commands read their common flags and call a member.
+ * Most of these calls send and return a JSON document in a {@code StringValue}.
  */
 public final class MemberRequests {
     private MemberRequests() {}
@@ -39,9 +39,10 @@ public final class MemberRequests {
      * Builds the request of {@code du} or {@code top} from the command's prefix, {@code --depth}
      * and {@code --limit}.
      *
-     * @param millis the interval of {@code top}; 0 for {@code du}
+     * @param intervalMillis the interval of {@code top}; 0 for {@code du}
      */
-    static InsightRequest request(ParsedFlags flags, int millis) throws CommandFailure {
+    static InsightRequest insightRequest(ParsedFlags flags, int intervalMillis)
+            throws CommandFailure {
         InsightRequest request =
                 new InsightRequest(
                         flags.arguments().isEmpty()
@@ -49,10 +50,10 @@ public final class MemberRequests {
                                 : SafeText.of(RawText.encode(flags.arguments().getFirst())),
                         flags.count("depth", /* min= */ 1, PrefixLevels.DEPTH_MAX),
                         flags.count("limit", /* min= */ 1, InsightRequest.LIMIT_MAX),
-                        millis);
+                        intervalMillis);
         try {
             // This call checks that all fields are in range.
-            var _ = request.levels();
+            var _ = request.validateAndGetLevels();
         } catch (IllegalArgumentException e) {
             throw new CommandFailure(String.valueOf(e.getMessage()));
         }
@@ -81,22 +82,22 @@ public final class MemberRequests {
 
     /** The value of {@code --keyspace}; empty for the main store. */
     static String keyspace(ParsedFlags flags) {
-        String name = keyspaceName(flags.text("keyspace"));
+        String name = normalizeKeyspaceName(flags.text("keyspace"));
         return name.equals(Catalog.MAIN) ? "" : name;
     }
 
     /** Normalizes the name of a keyspace. Like host names, these names ignore case. */
-    public static String keyspaceName(String typed) {
+    public static String normalizeKeyspaceName(String typed) {
         return typed.strip().toLowerCase(Locale.ROOT);
     }
 
     /**
      * Calls one of the {@link InsightCalls} of the store that {@code --keyspace} names.
      *
-     * @return null if the main store was called, and the server does not have the method. A call of
-     *     a keyspace throws instead
+     * @return null if the main store was called, and the server does not have the method. For a
+     *     keyspace, a missing method causes an exception instead
      */
-    static <T> @Nullable T askStore(
+    static <T> @Nullable T callStore(
             EtcdClient client,
             ParsedFlags flags,
             MethodDescriptor<StringValue, StringValue> method,
@@ -106,19 +107,22 @@ public final class MemberRequests {
             throws CallFailure {
         String keyspace = keyspace(flags);
         if (keyspace.isEmpty()) {
-            return ask(client, method, request, deadline, type);
+            return callIfSupported(client, method, request, deadline, type);
         }
-        KeyspaceCalls.Forwarded forwarded =
-                new KeyspaceCalls.Forwarded(
-                        keyspace, String.valueOf(method.getBareMethodName()), Layout.json(request));
-        return askKeyspaces(client, KeyspaceCalls.FORWARD, forwarded, deadline, type);
+        KeyspaceCalls.ForwardRequest forwarded =
+                new KeyspaceCalls.ForwardRequest(
+                        keyspace,
+                        String.valueOf(method.getBareMethodName()),
+                        ResultFormat.json(request));
+        return callKeyspaceService(client, KeyspaceCalls.FORWARD, forwarded, deadline, type);
     }
 
     /**
-     * Calls one of the {@link KeyspaceCalls}. A member refuses a request with the status {@code
-     * UNKNOWN}, and the failure's message is then only the member's reason.
+     * Calls one of the {@link KeyspaceCalls}. The status {@code UNKNOWN} means that the member has
+     * refused the request. This method then throws a failure whose message is only the member's
+     * reason.
      */
-    public static <T> T askKeyspaces(
+    public static <T> T callKeyspaceService(
             EtcdClient client,
             MethodDescriptor<StringValue, StringValue> method,
             Object request,
@@ -127,7 +131,7 @@ public final class MemberRequests {
             throws CallFailure {
         T response;
         try {
-            response = ask(client, method, request, deadline, type);
+            response = callIfSupported(client, method, request, deadline, type);
         } catch (CallFailure e) {
             String reason = e.status().getDescription();
             throw e.status().getCode() == Status.Code.UNKNOWN && reason != null
@@ -135,7 +139,7 @@ public final class MemberRequests {
                     : e;
         }
         if (response == null) {
-            throw CallFailure.explained(
+            throw CallFailure.withMessage(
                     Status.UNIMPLEMENTED,
                     "this endpoint does not manage keyspaces: it is etcd, an older Plinth, a proxy,"
                             + " or a keyspace itself. Use a client URL of the main store");
@@ -148,7 +152,7 @@ public final class MemberRequests {
      *
      * @return null if the server does not have it: etcd, an older Plinth, or a gRPC proxy
      */
-    static <T> @Nullable T ask(
+    static <T> @Nullable T callIfSupported(
             EtcdClient client,
             MethodDescriptor<StringValue, StringValue> method,
             Object request,

@@ -16,8 +16,8 @@ import dev.plinth.tools.text.WorkProgress;
 
 /**
  * Measures the space of the live keys for {@code ctl du}, on a server that offers only etcd's API.
- * It reads all keys at one revision, one page after the other. A page is small at first, and grows
- * while the values are small.
+ * It reads all keys at one revision, one page after the other. The first page has few keys. Later
+ * pages have more, as long as the responses stay small.
  */
 record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
     private static final int PAGE_KEYS_MIN = 8;
@@ -28,32 +28,33 @@ record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
 
     Usage measure(InsightRequest request) throws CallFailure {
         ByteString prefix = ByteString.copyFrom(request.prefixBytes());
-        RangeRequest all =
+        RangeRequest wholeRange =
                 RangeRequest.newBuilder()
                         .setKey(prefix.isEmpty() ? KeyBytes.ZERO : prefix)
                         .setRangeEnd(KeyBytes.prefixEnd(prefix))
                         .setSerializable(true)
                         .build();
-        RangeResponse counted = read(all.toBuilder().setCountOnly(true).build());
+        RangeResponse counted = read(wholeRange.toBuilder().setCountOnly(true).build());
         long revision = counted.getHeader().getRevision();
-        RangeRequest atRevision = all.toBuilder().setRevision(revision).build();
+        RangeRequest atRevision = wholeRange.toBuilder().setRevision(revision).build();
         return UsageTally.of(
-                request.levels(),
+                request.validateAndGetLevels(),
                 request.limit(),
                 revision,
                 tally -> scan(atRevision, counted.getCount(), tally));
     }
 
-    private void scan(RangeRequest all, long totalKeys, UsageTally tally) throws CallFailure {
-        RangeRequest.Builder next = all.toBuilder().setLimit(PAGE_KEYS_MIN);
-        long done = 0;
+    private void scan(RangeRequest wholeRange, long totalKeys, UsageTally tally)
+            throws CallFailure {
+        RangeRequest.Builder next = wholeRange.toBuilder().setLimit(PAGE_KEYS_MIN);
+        long scannedKeys = 0;
         while (true) {
             RangeResponse page = read(next.build());
             for (KeyValue pair : page.getKvsList()) {
                 tally.add(pair.getKey().toByteArray(), pair.getValue().size(), /* isLive= */ true);
             }
-            done += page.getKvsCount();
-            progress.update(done, totalKeys);
+            scannedKeys += page.getKvsCount();
+            progress.update(scannedKeys, totalKeys);
             if (!page.getMore() || page.getKvsCount() == 0) {
                 return;
             }

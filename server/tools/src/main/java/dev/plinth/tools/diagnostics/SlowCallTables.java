@@ -20,14 +20,18 @@ import org.jspecify.annotations.Nullable;
  * @param members the examined members
  * @param missing for each member or endpoint that could not be examined, the reason
  */
-record SlowCallTables(List<OfMember> members, List<String> missing) {
+record SlowCallTables(List<MemberSlowCalls> members, List<String> missing) {
     /**
      * The report of one member.
      *
      * @param slowCalls null if the member keeps no record of slow calls
      */
-    record OfMember(String name, String id, @Nullable SlowCallReport slowCalls) {}
+    record MemberSlowCalls(String name, String id, @Nullable SlowCallReport slowCalls) {}
 
+    /**
+     * Explains the tables. An activity is a likely cause if its share of the slow calls far exceeds
+     * its share of the time. A star marks an activity whose time is known only to the second.
+     */
     private static final String LEGEND =
             """
             Times are medians. An overlap is no proof: suspect what meets far more of the slow calls than of all time.
@@ -35,25 +39,28 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
             """;
 
     static SlowCallTables of(
-            List<Member> members, Collection<MemberFindings> examined, List<Diagnosis> missing) {
+            List<Member> members,
+            Collection<MemberFindings> examined,
+            List<Diagnosis> unexaminedWarnings) {
         return new SlowCallTables(
                 examined.stream()
                         .map(memberFindings ->
-                                new OfMember(
-                                        ClusterFindings.name(memberFindings.member(), members),
+                                new MemberSlowCalls(
+                                        ClusterFindings.memberName(
+                                                memberFindings.member(), members),
                                         memberFindings.member(),
                                         memberFindings.slowCalls()))
-                        .sorted(Comparator.comparing(OfMember::name))
+                        .sorted(Comparator.comparing(MemberSlowCalls::name))
                         .toList(),
-                missing.stream().map(Diagnosis::text).toList());
+                unexaminedWarnings.stream().map(Diagnosis::text).toList());
     }
 
-    String text(Layout layout) {
+    String text(ResultFormat layout) {
         StringBuilder text = new StringBuilder();
         boolean hasTable = false;
-        for (OfMember member : members) {
+        for (MemberSlowCalls member : members) {
             SlowCallReport report = member.slowCalls();
-            text.append(Layout.safe(member.name()))
+            text.append(ResultFormat.escape(member.name()))
                     .append(": ")
                     .append(summary(report))
                     .append('\n');
@@ -62,7 +69,7 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
                 text.append(tables(report, layout)).append('\n');
             }
         }
-        missing.forEach(reason -> text.append(Layout.safe(reason)).append('\n'));
+        missing.forEach(reason -> text.append(ResultFormat.escape(reason)).append('\n'));
         return text + (hasTable ? LEGEND : "");
     }
 
@@ -78,13 +85,13 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
                 .formatted(
                         Amounts.count((double) report.calls()),
                         period,
-                        millis(report.p50Millis()),
-                        millis(report.p99Millis()),
-                        millis(report.longestMillis()),
+                        formatMillis(report.p50Millis()),
+                        formatMillis(report.p99Millis()),
+                        formatMillis(report.longestMillis()),
                         Amounts.count(report.examined()));
     }
 
-    private static String tables(SlowCallReport report, Layout layout) {
+    private static String tables(SlowCallReport report, ResultFormat layout) {
         String causes =
                 layout.draw(
                         List.of("SHARE", "CALL", "OF THAT", "CAUSE (MEANWHILE)"),
@@ -99,26 +106,30 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
     }
 
     private static List<String> cells(Row row) {
-        String meanwhile =
+        String concurrentActivities =
                 row.meanwhile().stream()
                         .map(part -> part.activity() + " " + Amounts.percent(part.share()))
                         .collect(Collectors.joining(", "));
         return List.of(
                 Amounts.percent(row.share()),
-                millis(row.callMillis()),
-                millis(row.causeMillis()),
-                Layout.safe(row.cause() + (meanwhile.isEmpty() ? "" : " (" + meanwhile + ")")));
+                formatMillis(row.callMillis()),
+                formatMillis(row.causeMillis()),
+                ResultFormat.escape(
+                        row.cause()
+                                + (concurrentActivities.isEmpty()
+                                        ? ""
+                                        : " (" + concurrentActivities + ")")));
     }
 
     private static List<String> cells(Overlap row) {
         return List.of(
                 Amounts.percent(row.share()),
                 Amounts.percent(row.shareOfTime()),
-                millis(row.millisPerSecond()),
-                Layout.safe(row.activity()) + (row.isSampled() ? " *" : ""));
+                formatMillis(row.millisPerSecond()),
+                ResultFormat.escape(row.activity()) + (row.isSampled() ? " *" : ""));
     }
 
-    private static String millis(double millis) {
+    private static String formatMillis(double millis) {
         return Amounts.seconds(millis / 1000);
     }
 }

@@ -22,8 +22,8 @@ final class StewardFindings {
 
     /**
      * Returns the findings about one member, from the notes in its steward's status. Only a wait
-     * that needs the operator is a warning, because a warning changes the exit code, and every
-     * scale-up or promotion waits for a while.
+     * that needs the operator is a warning, which changes the exit code. Other waits are normal:
+     * every scale-up or promotion waits for a while.
      *
      * @param status null if the member has no steward
      */
@@ -43,6 +43,7 @@ final class StewardFindings {
                                     "Remove that cause. The member then continues by itself."));
                 } else if (note.startsWith(AutopilotStatus.WAITS)) {
                     findings.add(noteFinding(note.substring(AutopilotStatus.WAITS.length())));
+                    // This note says that the autopilot is postponing an action.
                 } else if (note.startsWith(AutopilotStatus.HOLDS_BACK)) {
                     findings.add(noteFinding("the autopilot " + note));
                 }

@@ -31,8 +31,8 @@ public final class Top {
     private static final String CLEAR_SCREEN = "\033[H\033[J";
 
     /**
-     * The least number of rows to ask each member for. That is more than are usually shown, so that
-     * the sum of a row also includes members on which it is small.
+     * The least number of rows to ask each member for. Fewer are usually shown. But a user, address
+     * or prefix may rank low on some members, and its total should include those too.
      */
     private static final int REQUESTED_ROWS_MIN = 100;
 
@@ -40,7 +40,7 @@ public final class Top {
      * Extra time for a response. Operators often run {@code top} when a member is overloaded and
      * responds late.
      */
-    private static final long OVERLOAD_MILLIS = 25_000;
+    private static final long OVERLOAD_GRACE_MILLIS = 25_000;
 
     /** The values of {@code --sort}. */
     private enum Order {
@@ -52,7 +52,7 @@ public final class Top {
         TIME,
         WATCHERS;
 
-        long figure(TrafficRow row) {
+        long sortKey(TrafficRow row) {
             return switch (this) {
                 case SHARE -> 0; // keeps the order, because reports are already sorted by share
                 case CALLS -> row.calls();
@@ -73,7 +73,7 @@ public final class Top {
 
     private final ParsedFlags flags;
     private final Console console;
-    private final Layout layout;
+    private final ResultFormat layout;
     private final Order order;
 
     /** How many intervals to print; 0 for no limit. */
@@ -82,7 +82,7 @@ public final class Top {
     private final int rowsShown;
     private final InsightRequest request;
 
-    /** Tells the user that the output leaves out the keyspaces, if it has learned of any. */
+    /** Tells the user that the output leaves out the keyspaces, if the cluster has any. */
     private final MainStoreNote mainStoreNote = new MainStoreNote();
 
     private final Map<String, EtcdClient> clients = new ConcurrentHashMap<>();
@@ -91,7 +91,7 @@ public final class Top {
     public Top(ParsedFlags flags, Console console) throws ToolFailure, CommandFailure {
         this.flags = flags;
         this.console = console;
-        this.layout = Layout.of(flags);
+        this.layout = ResultFormat.of(flags);
         this.order =
                 flags.choice("sort", Order.values(), one -> one.name().toLowerCase(Locale.ROOT));
         this.intervals = flags.count("count", /* min= */ 0);
@@ -99,14 +99,14 @@ public final class Top {
         if (millis < InsightRequest.MILLIS_MIN || millis > InsightRequest.MILLIS_MAX) {
             throw new CommandFailure("--interval must be between 100ms and 1m");
         }
-        InsightRequest shown = MemberRequests.request(flags, (int) millis);
-        this.rowsShown = shown.limit();
+        InsightRequest userRequest = MemberRequests.insightRequest(flags, (int) millis);
+        this.rowsShown = userRequest.limit();
         this.request =
                 new InsightRequest(
-                        shown.prefix(),
-                        shown.depth(),
+                        userRequest.prefix(),
+                        userRequest.depth(),
                         Math.max(rowsShown, REQUESTED_ROWS_MIN),
-                        shown.millis());
+                        userRequest.millis());
     }
 
     /**
@@ -117,7 +117,9 @@ public final class Top {
         List<String> endpoints = settings.endpoints().stream().distinct().toList();
         try {
             for (int done = 0; intervals == 0 || done < intervals; done++) {
-                show(MemberRequests.inParallel(endpoints, endpoint -> ask(settings, endpoint)));
+                show(
+                        MemberRequests.inParallel(
+                                endpoints, endpoint -> fetchReport(settings, endpoint)));
             }
         } finally {
             clients.values().forEach(EtcdClient::close);
@@ -125,28 +127,29 @@ public final class Top {
     }
 
     /** Gets the report of one endpoint, which responds when it has measured for one interval. */
-    private Outcome ask(ClientSettings settings, String endpoint) {
+    private Outcome fetchReport(ClientSettings settings, String endpoint) {
         try {
             EtcdClient client = clients.get(endpoint);
             if (client == null) {
                 client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
                 clients.put(endpoint, client);
                 // Begin with a call that has a short deadline, so that an endpoint that is down
-                // does
-                // not hold up the others for long. It also tells whether there are keyspaces.
-                var _ = mainStoreNote.read(MemberRequests.status(client, flags));
+                // does not hold up the others for long. The call also tells whether there are
+                // keyspaces.
+                var _ = mainStoreNote.recordKeyspaceCount(MemberRequests.status(client, flags));
             }
-            long extraMillis = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
+            long extraMillis = flags.isSet("command-timeout") ? 0 : OVERLOAD_GRACE_MILLIS;
             Deadline deadline = MemberRequests.deadline(flags, request.millis() + extraMillis);
             TrafficReport report =
-                    MemberRequests.askStore(
+                    MemberRequests.callStore(
                             client,
                             flags,
                             InsightCalls.TOP,
                             request,
                             deadline,
                             TrafficReport.class);
-            // The text is used only if the report is null: the server does not have the call.
+            // The failure text is used only if the report is null, which means that the server does
+            // not implement this call.
             return new Outcome(
                     report,
                     endpoint
@@ -166,7 +169,7 @@ public final class Top {
         for (Outcome outcome : outcomes) {
             TrafficReport report = outcome.report();
             if (report == null) {
-                failures.add(Layout.safe(outcome.failure()));
+                failures.add(ResultFormat.escape(outcome.failure()));
             } else if (sum == null) {
                 sum = report;
             } else if (!sum.members().containsAll(report.members())) {
@@ -186,37 +189,38 @@ public final class Top {
                         topRows(sum.users()),
                         topRows(sum.addresses()),
                         topRows(sum.prefixes()));
-        if (layout == Layout.JSON) {
-            console.println(Layout.json(shown));
+        if (layout == ResultFormat.JSON) {
+            console.println(ResultFormat.json(shown));
         } else {
-            boolean isLive = intervals != 1 && console.isOutputTerminal();
+            boolean redrawsScreen = intervals != 1 && console.isOutputTerminal();
             console.print(
-                    (isLive ? CLEAR_SCREEN : "")
-                            + screen(shown, layout)
-                            + (isLive || intervals == 1 ? "" : "\n"));
+                    (redrawsScreen ? CLEAR_SCREEN : "")
+                            + formatReport(shown, layout)
+                            + (redrawsScreen || intervals == 1 ? "" : "\n"));
         }
         console.flush();
         failures.forEach(console::error);
         if (!flags.isGiven("keyspace")) {
-            mainStoreNote.print(console, MainStoreNote.FLAG);
+            mainStoreNote.printIfNeeded(console, MainStoreNote.ADVICE_KEYSPACE_FLAG);
         }
     }
 
     /** Returns the rows to show, in the order of {@code --sort}. */
     private List<TrafficRow> topRows(List<TrafficRow> all) {
         return all.stream()
-                .sorted(Comparator.comparingLong(row -> -order.figure(row)))
+                .sorted(Comparator.comparingLong(row -> -order.sortKey(row)))
                 .limit(rowsShown)
                 .toList();
     }
 
-    static String screen(TrafficReport report, Layout layout) {
+    static String formatReport(TrafficReport report, ResultFormat layout) {
         TrafficRow total = report.total();
         int members = report.members().size();
         return "%s in %s: %s calls/s, %s/s in, %s/s out, %s watchers%s\n\n"
                         .formatted(
                                 members == 1
-                                        ? "member " + Layout.safe(report.members().getFirst())
+                                        ? "member "
+                                                + ResultFormat.escape(report.members().getFirst())
                                         : members + " members",
                                 Amounts.seconds(report.seconds()),
                                 rate(total.calls(), report),
@@ -236,7 +240,7 @@ public final class Top {
             List<TrafficRow> shown,
             String labelIfNameless,
             TrafficReport report,
-            Layout layout) {
+            ResultFormat layout) {
         List<List<String>> lines = new ArrayList<>();
         for (TrafficRow row : shown) {
             lines.add(
@@ -244,7 +248,7 @@ public final class Top {
                             report,
                             waitPerCall(row),
                             List.of(
-                                    Amounts.percent(row.shareOf(report.total())),
+                                    Amounts.percent(row.largestShareOf(report.total())),
                                     rate(row.calls(), report),
                                     rate(row.failed(), report),
                                     Amounts.bytes(row.receivedBytes() / report.seconds()),
@@ -255,7 +259,7 @@ public final class Top {
                                     Amounts.count((double) row.watchers()),
                                     row.name().isEmpty()
                                             ? labelIfNameless
-                                            : Layout.safe(row.name()))));
+                                            : ResultFormat.escape(row.name()))));
         }
         return layout.draw(
                 withWaitColumn(

@@ -32,14 +32,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param members the cluster as this member knows it
  * @param isReplica whether the member is a read replica: a learner that serves all calls
- * @param quotas the number of prefix quotas
+ * @param quotaCount the number of prefix quotas
  * @param catalog the member's list of keyspaces; null if the member's release has no keyspaces
  */
 record WayBack(
         StatusResponse status,
         List<Member> members,
         boolean isReplica,
-        long quotas,
+        long quotaCount,
         @Nullable MemberReport catalog) {
     private static final long RECOMMENDED_BYTES_MAX = 8L << 30;
 
@@ -47,7 +47,7 @@ record WayBack(
      * Asks a member for the facts, and returns the findings. This needs no quorum. If a call fails,
      * the result is a note that says so.
      */
-    static List<Diagnosis> ask(
+    static List<Diagnosis> examine(
             EtcdClient client,
             ParsedFlags flags,
             StatusResponse status,
@@ -55,7 +55,7 @@ record WayBack(
             boolean isReplica) {
         try {
             MemberReport catalog =
-                    MemberRequests.ask(
+                    MemberRequests.callIfSupported(
                             client,
                             KeyspaceCalls.REPORT,
                             new MemberReport.Request(
@@ -92,20 +92,20 @@ record WayBack(
      */
     List<Diagnosis> findings() {
         List<Diagnosis> obstacles = new ArrayList<>();
-        if (quotas > 0) {
+        if (quotaCount > 0) {
             obstacles.add(
                     obstacle(
                             "ignores prefix quotas, so its data would differ",
                             "run plinth ctl del --prefix " + NamespaceQuotas.SPACE));
         }
         if (catalog != null) {
-            addKeyspaces(catalog, obstacles);
+            addKeyspaceObstacles(catalog, obstacles);
         }
-        addLearners(obstacles);
-        return obstacles.isEmpty() ? List.of(openFinding()) : obstacles;
+        addLearnerObstacles(obstacles);
+        return obstacles.isEmpty() ? List.of(noObstacleFinding()) : obstacles;
     }
 
-    private void addKeyspaces(MemberReport report, List<Diagnosis> obstacles) {
+    private void addKeyspaceObstacles(MemberReport report, List<Diagnosis> obstacles) {
         // During a restore, two entries have the same name.
         long count =
                 report.keyspaces().stream()
@@ -134,7 +134,7 @@ record WayBack(
         }
     }
 
-    private void addLearners(List<Diagnosis> obstacles) {
+    private void addLearnerObstacles(List<Diagnosis> obstacles) {
         if (isReplica) {
             obstacles.add(
                     obstacle(
@@ -151,8 +151,8 @@ record WayBack(
     }
 
     /** Returns the finding for a member that etcd could replace. */
-    private Diagnosis openFinding() {
-        String text = "open to etcd " + etcdVersion().minor();
+    private Diagnosis noObstacleFinding() {
+        String text = "open to etcd " + etcdVersion().majorMinor();
         if (status.getDbSize() > RECOMMENDED_BYTES_MAX) {
             return note(
                     text
@@ -160,10 +160,10 @@ record WayBack(
                             + Amounts.bytes((double) status.getDbSize()),
                     "Before you go back, delete keys, compact and defragment.");
         }
-        // Of all members' OK findings, the doctor shows the one with the highest rank. So while
-        // their versions differ, it shows the highest version.
+        // If all members are OK, the doctor shows the finding with the highest figure. With the
+        // version's rank as the figure, it shows the highest of the members' versions.
         int rank = List.of(CompatVersion.values()).indexOf(etcdVersion());
-        return Diagnosis.fine(RuleEvaluation.WAY_BACK, text, rank);
+        return Diagnosis.ok(RuleEvaluation.WAY_BACK_TOPIC, text, rank);
     }
 
     /**
@@ -185,11 +185,11 @@ record WayBack(
      */
     private Diagnosis obstacle(String reason, String remedy) {
         return note(
-                "closed, because etcd " + etcdVersion().minor() + " " + reason,
+                "closed, because etcd " + etcdVersion().majorMinor() + " " + reason,
                 "If you want to go back to etcd, " + remedy);
     }
 
     private static Diagnosis note(String text, String remedy) {
-        return Diagnosis.of(Severity.NOTE, RuleEvaluation.WAY_BACK, text, remedy);
+        return Diagnosis.of(Severity.NOTE, RuleEvaluation.WAY_BACK_TOPIC, text, remedy);
     }
 }

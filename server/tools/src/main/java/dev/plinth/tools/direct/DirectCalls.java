@@ -1,7 +1,7 @@
 package dev.plinth.tools.direct;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.client.engine.EngineSettings;
+import dev.plinth.client.engine.RpcClientSettings;
 import dev.plinth.client.engine.Shortcut;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.server.handshake.HandshakeVerifier;
@@ -63,7 +63,7 @@ public final class DirectCalls implements Shortcut {
     /** A gRPC message begins with a flag for compression and its length. */
     private static final int PREFIX_BYTES = 1 + Integer.BYTES;
 
-    private final EngineSettings settings;
+    private final RpcClientSettings settings;
     private final List<Endpoint> servers;
     private final @Nullable Identity identity;
     private final @Nullable HandshakeVerifier verifier;
@@ -71,7 +71,7 @@ public final class DirectCalls implements Shortcut {
     private String authority = "";
 
     private DirectCalls(
-            EngineSettings settings,
+            RpcClientSettings settings,
             List<Endpoint> servers,
             @Nullable Identity identity,
             @Nullable HandshakeVerifier verifier) {
@@ -85,15 +85,16 @@ public final class DirectCalls implements Shortcut {
      * Creates an instance. Returns null if the settings need grpc-java. It also returns null if
      * they are invalid, so that grpc-java reports the error.
      */
-    public static @Nullable DirectCalls of(EngineSettings settings, RandomGenerator random) {
+    public static @Nullable DirectCalls of(RpcClientSettings settings, RandomGenerator random) {
         TlsFiles files = Objects.requireNonNullElse(settings.tls(), TlsFiles.NONE);
         List<Endpoint> servers = new ArrayList<>(settings.endpoints());
         Collections.shuffle(servers, random);
         for (Endpoint server : servers) {
-            if (!settings.routes().isDirect(server) || !isPlainHost(server.host())) {
+            if (!settings.routes().isDirect(server) || !isSimpleHostName(server.host())) {
                 return null;
             }
         }
+        // Invalid settings.
         if (!settings.keepAliveTimeout().isPositive() || settings.receiveBytesMax() < 0) {
             return null;
         }
@@ -101,22 +102,25 @@ public final class DirectCalls implements Shortcut {
             return new DirectCalls(settings, servers, /* identity= */ null, /* verifier= */ null);
         }
         try {
-            Identity own = identity(files);
+            Identity clientIdentity = loadIdentity(files);
+            // Leave TLS to grpc-java if the server's name is overridden, or if BoringSSL is missing
+            // or does not suit the client's certificate.
             return files.serverName() == null
-                            && (own == null || TlsEngine.suitsBoringSsl(own.certificate()))
+                            && (clientIdentity == null
+                                    || TlsEngine.suitsBoringSsl(clientIdentity.certificate()))
                             && NativeTls.isAvailable()
-                    ? new DirectCalls(settings, servers, own, verifier(files))
+                    ? new DirectCalls(settings, servers, clientIdentity, verifier(files))
                     : null;
         } catch (IOException | GeneralSecurityException _) {
             return null;
         }
     }
 
-    private static boolean isPlainHost(String host) {
+    private static boolean isSimpleHostName(String host) {
         return !host.endsWith(".") && host.matches("[A-Za-z0-9.:-]+");
     }
 
-    private static @Nullable Identity identity(TlsFiles files)
+    private static @Nullable Identity loadIdentity(TlsFiles files)
             throws IOException, GeneralSecurityException {
         Path certificate = files.certificate();
         Path key = files.key();
@@ -127,7 +131,7 @@ public final class DirectCalls implements Shortcut {
                         CredentialFiles.read(certificate),
                         key,
                         CredentialFiles.read(key),
-                        NativeTls::accepts);
+                        NativeTls::confirmsKeyMatch);
     }
 
     private static @Nullable HandshakeVerifier verifier(TlsFiles files)
@@ -140,7 +144,7 @@ public final class DirectCalls implements Shortcut {
                 file == null
                         ? Authorities.SYSTEM
                         : Authorities.parse(file, CredentialFiles.read(file)),
-                TlsProfile.Trust.in(file),
+                TlsProfile.Trust.allIssuedBy(file),
                 InstantSource.system());
     }
 
@@ -153,21 +157,22 @@ public final class DirectCalls implements Shortcut {
             @Nullable Deadline deadline) {
         if (!(request instanceof MessageLite message)
                 || message.getSerializedSize() > Frames.PAYLOAD_MAX - PREFIX_BYTES
-                || !arePlain(headers)) {
+                || !areShortAscii(headers)) {
             return null;
         }
         ByteBuffer body = ByteBuffer.allocate(PREFIX_BYTES + message.getSerializedSize());
         body.put((byte) 0).putInt(message.getSerializedSize()).put(message.toByteArray());
-        DirectConnection open = reuseOrConnect(deadline);
+        DirectConnection readyConnection = reuseOrConnect(deadline);
         if (deadline != null && deadline.isExpired()) {
             return new Outcome<>(
                     Status.DEADLINE_EXCEEDED, /* response= */ null, /* wasSent= */ false);
         }
-        if (open == null || !open.canSend(body.capacity())) {
+        if (readyConnection == null || !readyConnection.canSend(body.capacity())) {
             return null;
         }
         Response response =
-                open.call(encodeHeaders(method, headers, deadline), body.array(), deadline);
+                readyConnection.call(
+                        encodeHeaders(method, headers, deadline), body.array(), deadline);
         if (response == null) {
             // The server has not processed the call, so grpc-java may send it again.
             return null;
@@ -203,7 +208,7 @@ public final class DirectCalls implements Shortcut {
      * Whether the headers' values are printable ASCII, and leave half of a frame for the other
      * headers.
      */
-    private static boolean arePlain(Map<String, String> headers) {
+    private static boolean areShortAscii(Map<String, String> headers) {
         String all = String.join("", headers.values());
         return all.length() < Frames.PAYLOAD_MAX / 2 && all.matches("[ -~]*");
     }
@@ -254,15 +259,15 @@ public final class DirectCalls implements Shortcut {
     }
 
     /**
-     * Tries a server's addresses in turn, and sets {@code connection} if one works. A timeout is
-     * thrown, without trying the other addresses.
+     * Tries a server's addresses in turn, and sets {@code connection} if one works. If an address
+     * times out, this throws without trying the others.
      */
     private void connect(Endpoint server, @Nullable Deadline deadline)
             throws SocketTimeoutException, TimeoutException, InterruptedException {
-        InetAddress literal = literal(server.host());
+        InetAddress literal = parseIpLiteral(server.host());
         List<InetAddress> addresses =
                 literal == null ? lookUp(server.host(), deadline) : List.of(literal);
-        DirectConnection.Layer layer =
+        DirectConnection.TlsWrapper tlsWrapper =
                 tcp ->
                         settings.encrypts()
                                 ? NativeTls.connect(
@@ -270,14 +275,15 @@ public final class DirectCalls implements Shortcut {
                                         identity,
                                         verifier,
                                         server.host(),
-                                        /* isName= */ literal == null)
+                                        /* isHostName= */ literal == null)
                                 : tcp;
         long waitNanos = connectWaitNanos(addresses.size(), deadline);
         for (InetAddress address : addresses) {
             try {
                 InetSocketAddress socketAddress = new InetSocketAddress(address, server.port());
                 connection =
-                        new DirectConnection(settings, socketAddress, layer, waitNanos, deadline);
+                        new DirectConnection(
+                                settings, socketAddress, tlsWrapper, waitNanos, deadline);
                 authority = server.authority();
                 return;
             } catch (SocketTimeoutException e) {
@@ -293,16 +299,16 @@ public final class DirectCalls implements Shortcut {
      * addresses, most of the call's time must remain for them.
      */
     private long connectWaitNanos(int addressCount, @Nullable Deadline deadline) {
-        long left =
+        long remainingNanos =
                 deadline == null
                         ? SOLE_ADDRESS_WAIT_NANOS
                         : deadline.timeRemaining(TimeUnit.NANOSECONDS);
         return servers.size() == 1 && addressCount == 1
-                ? Math.min(SOLE_ADDRESS_WAIT_NANOS, left)
-                : Math.min(MANY_ADDRESSES_WAIT_NANOS, left / 10);
+                ? Math.min(SOLE_ADDRESS_WAIT_NANOS, remainingNanos)
+                : Math.min(MANY_ADDRESSES_WAIT_NANOS, remainingNanos / 10);
     }
 
-    private static @Nullable InetAddress literal(String host) {
+    private static @Nullable InetAddress parseIpLiteral(String host) {
         try {
             return InetAddress.ofLiteral(host);
         } catch (IllegalArgumentException _) {

@@ -2,7 +2,7 @@ package dev.plinth.tools.direct;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.plinth.client.engine.EngineSettings;
+import dev.plinth.client.engine.RpcClientSettings;
 import dev.plinth.tools.direct.Frames.Frame;
 import io.grpc.Deadline;
 import io.grpc.Status;
@@ -18,14 +18,14 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A minimal HTTP/2 client connection for {@link DirectCalls}. It carries one call at a time, and
- * only one thread at a time may use it.
+ * A minimal HTTP/2 client connection for {@link DirectCalls}, which makes gRPC calls without a gRPC
+ * channel. It carries one call at a time, and only one thread at a time may use it.
  */
 final class DirectConnection implements AutoCloseable {
     /** Adds TLS to a connection, if it needs that. */
     @FunctionalInterface
-    interface Layer {
-        ByteTransport over(ByteTransport tcp) throws IOException;
+    interface TlsWrapper {
+        ByteTransport wrap(ByteTransport tcp) throws IOException;
     }
 
     // The IDs of HTTP/2's settings.
@@ -43,25 +43,25 @@ final class DirectConnection implements AutoCloseable {
      * The least time before a keep-alive ping. grpc-java has this limit too, whatever the user asks
      * for.
      */
-    private static final long PROBE_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
+    private static final long KEEP_ALIVE_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
 
     /**
      * How long an idle connection may be reused. Nothing reads from it between calls, so the server
      * may have closed it unnoticed.
      */
-    private static final long REUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long REUSE_IDLE_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
      * A connection that has carried this many bytes gets no further call. This class does not keep
-     * track of the flow-control windows, and enlarges its own only at the start, so the limit makes
-     * sure that each call fits into what is left of them.
+     * track of the flow-control windows, and enlarges its receive window only at the start. The
+     * limit makes sure that the windows still have room for each call.
      */
-    private static final int REUSE_BYTES = DEFAULT_WINDOW_BYTES - Frames.PAYLOAD_MAX;
+    private static final int REUSE_BYTES_MAX = DEFAULT_WINDOW_BYTES - Frames.PAYLOAD_MAX;
 
-    private final EngineSettings settings;
+    private final RpcClientSettings settings;
     private final HeaderCodec codec = new HeaderCodec();
     private final ByteArrayOutputStream headerBlock = new ByteArrayOutputStream();
-    private final ByteTransport wire;
+    private final ByteTransport transport;
     private final Frames frames;
     private @Nullable Deadline deadline;
 
@@ -75,7 +75,7 @@ final class DirectConnection implements AutoCloseable {
      * The stream ID of the current call. Each call adds 2, because a client's IDs are 1, 3, 5 and
      * so on.
      */
-    private int stream = -1;
+    private int streamId = -1;
 
     /** How many bytes the server accepts on a new stream. */
     private int streamWindow = DEFAULT_WINDOW_BYTES;
@@ -96,9 +96,9 @@ final class DirectConnection implements AutoCloseable {
      * @param waitNanos how long the server may be silent
      */
     DirectConnection(
-            EngineSettings settings,
+            RpcClientSettings settings,
             InetSocketAddress address,
-            Layer layer,
+            TlsWrapper tlsWrapper,
             long waitNanos,
             @Nullable Deadline deadline)
             throws IOException {
@@ -109,8 +109,8 @@ final class DirectConnection implements AutoCloseable {
         ByteTransport outermost = tcp;
         try {
             tcp.connect(address);
-            outermost = layer.over(tcp);
-            this.wire = outermost;
+            outermost = tlsWrapper.wrap(tcp);
+            this.transport = outermost;
             this.frames = new Frames(outermost);
             exchangeSettings();
         } catch (IOException | RuntimeException e) {
@@ -152,11 +152,11 @@ final class DirectConnection implements AutoCloseable {
     /** Applies the server's settings, and queues their acknowledgement. */
     private void applySettings(ByteBuffer serverSettings) {
         while (serverSettings.hasRemaining()) {
-            short name = serverSettings.getShort();
+            short settingId = serverSettings.getShort();
             int value = serverSettings.getInt();
-            if (name == INITIAL_WINDOW_SIZE) {
+            if (settingId == INITIAL_WINDOW_SIZE) {
                 streamWindow = value;
-            } else if (name == MAX_CONCURRENT_STREAMS && value == 0) {
+            } else if (settingId == MAX_CONCURRENT_STREAMS && value == 0) {
                 takesCalls = false;
             }
         }
@@ -170,23 +170,23 @@ final class DirectConnection implements AutoCloseable {
     /** Whether this connection may be reused for another call. */
     boolean isReusable() {
         return takesCalls
-                && carriedBytes < REUSE_BYTES
-                && System.nanoTime() - lastHeardNanos < REUSE_NANOS;
+                && carriedBytes < REUSE_BYTES_MAX
+                && System.nanoTime() - lastHeardNanos < REUSE_IDLE_NANOS_MAX;
     }
 
     /**
      * Sends a call and waits for its end.
      *
-     * @param head the encoded headers; like the body, it must fit into one frame
+     * @param headers the encoded headers; like the body, it must fit into one frame
      * @return null if the server has declared that it did not process the call
      */
-    @Nullable Response call(byte[] head, byte[] body, @Nullable Deadline callDeadline) {
+    @Nullable Response call(byte[] headers, byte[] body, @Nullable Deadline callDeadline) {
         Response response = new Response(settings.receiveBytesMax());
         deadline = callDeadline;
-        stream += 2;
+        streamId += 2;
         carriedBytes += body.length;
-        frames.add(Frames.HEADERS, Frames.END_HEADERS, stream, head);
-        frames.add(Frames.DATA, Frames.END_STREAM, stream, body);
+        frames.add(Frames.HEADERS, Frames.END_HEADERS, streamId, headers);
+        frames.add(Frames.DATA, Frames.END_STREAM, streamId, body);
         try {
             frames.flush();
             while (response.status() == null && !wasRefused) {
@@ -206,8 +206,11 @@ final class DirectConnection implements AutoCloseable {
 
     /** Waits for a frame, and sends one keep-alive ping if the server is silent for too long. */
     private Frame nextFrame() throws IOException {
-        long probeNanos = settings.keepAliveTime().toNanos();
-        silenceNanosMax = probeNanos > 0 ? Math.max(probeNanos, PROBE_NANOS_MIN) : Long.MAX_VALUE;
+        long keepAliveNanos = settings.keepAliveTime().toNanos();
+        silenceNanosMax =
+                keepAliveNanos > 0
+                        ? Math.max(keepAliveNanos, KEEP_ALIVE_NANOS_MIN)
+                        : Long.MAX_VALUE;
         try {
             return frames.read();
         } catch (SocketTimeoutException e) {
@@ -242,17 +245,17 @@ final class DirectConnection implements AutoCloseable {
 
     private void handle(Frame frame, Response response) throws IOException {
         ByteBuffer payload = frame.payload();
-        boolean isOurs = frame.stream() == stream;
+        boolean isForCurrentCall = frame.stream() == streamId;
         switch (frame.type()) {
             case Frames.DATA -> {
                 carriedBytes += payload.capacity();
-                if (isOurs) {
+                if (isForCurrentCall) {
                     response.onData(payload, frame.has(Frames.END_STREAM));
                 }
             }
             case Frames.HEADERS, Frames.CONTINUATION -> handleHeaders(frame, response);
             case Frames.RST_STREAM -> {
-                if (isOurs) {
+                if (isForCurrentCall) {
                     handleReset(payload.getInt(), response);
                 }
             }
@@ -260,9 +263,9 @@ final class DirectConnection implements AutoCloseable {
                 takesCalls = false;
                 // The frame begins with the ID of the last stream that the server may have
                 // processed.
-                wasRefused = (payload.getInt() & Integer.MAX_VALUE) < stream;
+                wasRefused = (payload.getInt() & Integer.MAX_VALUE) < streamId;
                 String text = "Connection closed after GOAWAY. " + errorText(payload.getInt());
-                String debug = new String(Frames.rest(payload), UTF_8);
+                String debug = new String(Frames.readRemaining(payload), UTF_8);
                 goAwayStatus =
                         Status.UNAVAILABLE.withDescription(
                                 debug.isEmpty() ? text : text + ", debug data: " + debug);
@@ -280,14 +283,19 @@ final class DirectConnection implements AutoCloseable {
 
     private void acknowledge(Frame frame) {
         if (frame.type() == Frames.PING) {
-            frames.add(Frames.PING, Frames.ACK, /* stream= */ 0, Frames.rest(frame.payload()));
+            frames.add(
+                    Frames.PING,
+                    Frames.ACK,
+                    /* stream= */ 0,
+                    Frames.readRemaining(frame.payload()));
         } else {
             applySettings(frame.payload());
         }
         try {
             frames.flush();
         } catch (IOException _) {
-            // The response may have arrived before the server closed the connection.
+            // Do not fail the call: its response may have arrived before the server closed the
+            // connection.
             takesCalls = false;
         }
     }
@@ -296,8 +304,8 @@ final class DirectConnection implements AutoCloseable {
         if (frame.type() == Frames.HEADERS) {
             headerBlockEndsStream = frame.has(Frames.END_STREAM);
         }
-        headerBlock.writeBytes(Frames.rest(frame.payload()));
-        if (frame.stream() != stream || headerBlock.size() > Frames.PAYLOAD_MAX) {
+        headerBlock.writeBytes(Frames.readRemaining(frame.payload()));
+        if (frame.stream() != streamId || headerBlock.size() > Frames.PAYLOAD_MAX) {
             throw new ProtocolException("headers of another stream, or too many");
         }
         if (frame.has(Frames.END_HEADERS)) {
@@ -324,6 +332,6 @@ final class DirectConnection implements AutoCloseable {
 
     @Override
     public void close() {
-        wire.close();
+        transport.close();
     }
 }

@@ -39,7 +39,7 @@ final class Frames {
      * The size of a frame's header: 3 bytes of length, the type, the flags, and 4 bytes of stream
      * ID.
      */
-    private static final int HEAD_BYTES = 9;
+    private static final int HEADER_BYTES = 9;
 
     /**
      * A frame that was received.
@@ -52,19 +52,19 @@ final class Frames {
         }
     }
 
-    private final ByteTransport wire;
+    private final ByteTransport transport;
     private final ByteBuffer in = ByteBuffer.allocate(4 * PAYLOAD_MAX).limit(0);
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
-    Frames(ByteTransport wire) {
-        this.wire = wire;
+    Frames(ByteTransport transport) {
+        this.transport = transport;
         // The first flush begins with HTTP/2's connection preface.
         out.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(US_ASCII));
     }
 
     /** Adds a frame to those that {@link #flush} sends. */
     void add(int type, int flags, int stream, byte[] payload) {
-        ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
+        ByteBuffer head = ByteBuffer.allocate(HEADER_BYTES);
         head.putInt(payload.length << Byte.SIZE | type).put((byte) flags).putInt(stream);
         out.writeBytes(head.array());
         out.writeBytes(payload);
@@ -73,16 +73,16 @@ final class Frames {
     void flush() throws IOException {
         byte[] all = out.toByteArray();
         out.reset();
-        wire.write(all, 0, all.length);
+        transport.write(all, 0, all.length);
     }
 
     Frame read() throws IOException {
-        bufferAtLeast(HEAD_BYTES);
+        bufferAtLeast(HEADER_BYTES);
         int length = in.getInt(in.position()) >>> Byte.SIZE;
         if (length > PAYLOAD_MAX) {
             throw new ProtocolException("a frame of " + length + " bytes");
         }
-        bufferAtLeast(HEAD_BYTES + length);
+        bufferAtLeast(HEADER_BYTES + length);
         int type = in.getInt() & 0xFF;
         int flags = in.get() & 0xFF;
         int stream = in.getInt() & Integer.MAX_VALUE;
@@ -102,12 +102,14 @@ final class Frames {
         while (in.remaining() < bytes) {
             // Move the unread bytes to the front, and read more bytes behind them.
             in.compact().flip();
-            in.limit(in.limit() + wire.read(in.array(), in.limit(), in.capacity() - in.limit()));
+            in.limit(
+                    in.limit()
+                            + transport.read(in.array(), in.limit(), in.capacity() - in.limit()));
         }
     }
 
     /** Takes the remaining bytes out of a buffer. */
-    static byte[] rest(ByteBuffer buffer) {
+    static byte[] readRemaining(ByteBuffer buffer) {
         byte[] bytes = new byte[buffer.remaining()];
         buffer.get(bytes);
         return bytes;

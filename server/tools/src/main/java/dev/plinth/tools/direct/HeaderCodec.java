@@ -34,7 +34,7 @@ final class HeaderCodec {
     private static void write(ByteArrayOutputStream block, String text) {
         block.write(Math.min(text.length(), SEVEN_BITS_MAX));
         // What remains of the length follows in groups of 7 bits, the lowest first. Each byte but
-        // the last has its top bit set, and -1 ends the loop.
+        // the last has its top bit set. After the last byte, rest becomes -1, which ends the loop.
         for (int rest = text.length() - SEVEN_BITS_MAX;
                 rest >= 0;
                 rest = rest > SEVEN_BITS_MAX ? rest >> 7 : -1) {

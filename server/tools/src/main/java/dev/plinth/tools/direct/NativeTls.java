@@ -36,17 +36,17 @@ public final class NativeTls implements ByteTransport {
     /** As in Netty, the verifier sees at most this many of the server's certificates. */
     private static final int CHAIN_LENGTH_MAX = 10;
 
-    private final ByteTransport below;
-    // BoringSSL needs direct buffers: two for encrypted bytes, and one for plain text. The
-    // transport below needs an array.
+    private final ByteTransport tcp;
+    // BoringSSL needs direct buffers: two for encrypted bytes, and one for plain text. The TCP
+    // transport needs an array.
     private final ByteBuffer received = ByteBuffer.allocateDirect(BUFFER_BYTES).limit(0);
     private final ByteBuffer toSend = ByteBuffer.allocateDirect(BUFFER_BYTES);
     private final ByteBuffer plainText = ByteBuffer.allocateDirect(BUFFER_BYTES);
     private final byte[] heapBuffer = new byte[BUFFER_BYTES];
     private final Session session;
 
-    private NativeTls(ByteTransport below, Session session) {
-        this.below = below;
+    private NativeTls(ByteTransport tcp, Session session) {
+        this.tcp = tcp;
         this.session = session;
     }
 
@@ -60,8 +60,8 @@ public final class NativeTls implements ByteTransport {
             System.loadLibrary("netty_tcnative_linux_" + (isArm ? "aarch_64" : "x86_64"));
             return Library.initialize("provided", null);
         } catch (Exception | LinkageError _) {
-            // Let Netty try, which also finds the library in its jar. No obstacle means success.
-            return TlsEngine.obstacle(/* own= */ null) == null;
+            // Let Netty try to load the library, because Netty also looks in its jar.
+            return TlsEngine.whyNotBoringSsl(/* own= */ null) == null;
         }
     }
 
@@ -70,15 +70,16 @@ public final class NativeTls implements ByteTransport {
     }
 
     /**
-     * Whether BoringSSL confirms that a private key belongs to its certificate. This tries only
-     * keys on elliptic curves, for which the JDK's check takes a fifth of a second in a new
-     * process. It returns false for other keys.
+     * Whether BoringSSL confirms that a private key belongs to its certificate. This is a fast path
+     * for elliptic-curve keys, because the JDK's check of them takes a fifth of a second in a new
+     * process. It returns false for other keys, without checking them.
      */
-    public static boolean accepts(Identity identity) {
+    public static boolean confirmsKeyMatch(Identity identity) {
         if (!IS_AVAILABLE || !(identity.key() instanceof ECKey)) {
             return false;
         }
         try {
+            // Opening a session fails if the key does not match the certificate.
             Session.open(identity, /* verifier= */ null, /* host= */ "").close();
             return true;
         } catch (SSLException _) {
@@ -87,26 +88,26 @@ public final class NativeTls implements ByteTransport {
     }
 
     /**
-     * Makes a handshake for HTTP/2. If it fails, the caller closes {@code below}.
+     * Makes a handshake for HTTP/2. If it fails, the caller closes {@code tcp}.
      *
      * @param verifier null to accept any server
-     * @param isName whether the host is a name and not an address
+     * @param isHostName whether the host is a name and not an address
      */
     static NativeTls connect(
-            ByteTransport below,
+            ByteTransport tcp,
             @Nullable Identity identity,
             @Nullable HandshakeVerifier verifier,
             String host,
-            boolean isName)
+            boolean isHostName)
             throws IOException {
         Session session = Session.open(identity, verifier, host);
         try {
             // Like Netty, send the server name (SNI) only if it has a domain.
-            if (isName && host.contains(".")) {
+            if (isHostName && host.contains(".")) {
                 SSL.setTlsExtHostName(session.ssl, host);
             }
-            NativeTls tls = new NativeTls(below, session);
-            var _ = tls.run(() -> SSL.doHandshake(session.ssl));
+            NativeTls tls = new NativeTls(tcp, session);
+            var _ = tls.runUntilDone(() -> SSL.doHandshake(session.ssl));
             if (!session.isVerified || !"h2".equals(SSL.getAlpnSelected(session.ssl))) {
                 throw new SSLException("no verified server with HTTP/2");
             }
@@ -120,7 +121,8 @@ public final class NativeTls implements ByteTransport {
     @Override
     public int read(byte[] into, int offset, int length) throws IOException {
         int wanted = Math.min(length, BUFFER_BYTES);
-        int count = run(() -> SSL.readFromSSL(session.ssl, Buffer.address(plainText), wanted));
+        int count =
+                runUntilDone(() -> SSL.readFromSSL(session.ssl, Buffer.address(plainText), wanted));
         plainText.get(0, into, offset, count);
         return count;
     }
@@ -130,7 +132,9 @@ public final class NativeTls implements ByteTransport {
         for (int done = 0; done < length; ) {
             int part = Math.min(length - done, BUFFER_BYTES);
             plainText.put(0, bytes, offset + done, part);
-            done += run(() -> SSL.writeToSSL(session.ssl, Buffer.address(plainText), part));
+            done +=
+                    runUntilDone(
+                            () -> SSL.writeToSSL(session.ssl, Buffer.address(plainText), part));
         }
     }
 
@@ -139,16 +143,16 @@ public final class NativeTls implements ByteTransport {
      * number. After each attempt, this sends the encrypted bytes that BoringSSL has produced, and
      * reads more if it needs them.
      */
-    private int run(IntSupplier operation) throws IOException {
+    private int runUntilDone(IntSupplier operation) throws IOException {
         while (true) {
             // Lend the unread bytes to the BIO, which is BoringSSL's buffer for the network. The
             // last argument of bioSetByteBuffer says whether the memory is for output.
-            long unread = Buffer.address(received) + received.position();
-            SSL.bioSetByteBuffer(session.bio, unread, received.remaining(), false);
+            long unreadAddress = Buffer.address(received) + received.position();
+            SSL.bioSetByteBuffer(session.bio, unreadAddress, received.remaining(), false);
             int result = operation.getAsInt();
             int error = result > 0 ? SSL.SSL_ERROR_NONE : SSL.getError(session.ssl, result);
-            // BoringSSL keeps its errors per platform thread, and a virtual thread may move to
-            // another one when it waits.
+            // Clear the error before any I/O: BoringSSL keeps its errors per platform thread, and a
+            // virtual thread may move to another one when it waits.
             SSL.clearError();
             // Skip what BoringSSL has consumed, and then send what it has buffered for the server.
             received.position(received.limit() - SSL.bioLengthByteBuffer(session.bio));
@@ -156,12 +160,12 @@ public final class NativeTls implements ByteTransport {
                 SSL.bioSetByteBuffer(session.bio, Buffer.address(toSend), BUFFER_BYTES, true);
                 int count = SSL.bioFlushByteBuffer(session.bio);
                 toSend.get(0, heapBuffer, 0, count);
-                below.write(heapBuffer, 0, count);
+                tcp.write(heapBuffer, 0, count);
             }
             if (result > 0) {
                 return result;
             } else if (error == SSL.SSL_ERROR_WANT_READ) {
-                int count = below.read(heapBuffer, 0, BUFFER_BYTES);
+                int count = tcp.read(heapBuffer, 0, BUFFER_BYTES);
                 received.clear().put(heapBuffer, 0, count).flip();
             } else if (error == SSL.SSL_ERROR_ZERO_RETURN) {
                 // The server has ended the TLS session.
@@ -175,7 +179,7 @@ public final class NativeTls implements ByteTransport {
     @Override
     public void close() {
         session.close();
-        below.close();
+        tcp.close();
     }
 
     /** The native objects of a connection, and the check of the server's certificate. */
@@ -211,7 +215,7 @@ public final class NativeTls implements ByteTransport {
         }
 
         /**
-         * Creates the native objects. They offer a subset of Netty's algorithms, whose cipher
+         * Creates the native objects. They offer a subset of Netty's algorithms. All offered cipher
          * suites need at least TLS 1.2.
          */
         private void configure() throws Exception {
@@ -235,19 +239,19 @@ public final class NativeTls implements ByteTransport {
         private void setIdentity(Identity identity) throws Exception {
             StringBuilder certificates = new StringBuilder();
             for (X509Certificate one : identity.chain()) {
-                certificates.append(PemKeys.text("CERTIFICATE", one.getEncoded()));
+                certificates.append(PemKeys.encode("CERTIFICATE", one.getEncoded()));
             }
-            long chainText = newMemoryBio(certificates.toString());
-            long keyText = newMemoryBio(PemKeys.text("PRIVATE KEY", identity.key().getEncoded()));
+            long chainBio = newMemoryBio(certificates.toString());
+            long keyBio = newMemoryBio(PemKeys.encode("PRIVATE KEY", identity.key().getEncoded()));
             long chain = 0;
             long key = 0;
             try {
-                chain = SSL.parseX509Chain(chainText);
-                key = SSL.parsePrivateKey(keyText, null);
+                chain = SSL.parseX509Chain(chainBio);
+                key = SSL.parsePrivateKey(keyBio, null);
                 SSL.setKeyMaterial(ssl, chain, key);
             } finally {
-                SSL.freeBIO(chainText);
-                SSL.freeBIO(keyText);
+                SSL.freeBIO(chainBio);
+                SSL.freeBIO(keyBio);
                 if (chain != 0) {
                     SSL.freeX509Chain(chain);
                 }

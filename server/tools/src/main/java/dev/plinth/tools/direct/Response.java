@@ -51,19 +51,21 @@ final class Response {
      * Handles a block of headers: those before the message, or the trailers with the call's status.
      */
     void onHeaders(Map<String, String> headers, boolean endsStream) {
-        String code = headers.get("grpc-status");
-        String http = headers.getOrDefault(":status", "");
+        String grpcStatus = headers.get("grpc-status");
+        String httpStatus = headers.getOrDefault(":status", "");
         String type = headers.get("content-type");
-        if (endsStream && code != null) {
+        if (endsStream && grpcStatus != null) {
             status =
-                    Status.fromCodeValue(Integer.parseInt(code))
+                    Status.fromCodeValue(Integer.parseInt(grpcStatus))
                             .withDescription(unescape(headers.get("grpc-message")));
             isStatusFromServer = true;
-        } else if (!hasHeaders && http.startsWith("1")) {
+        } else if (!hasHeaders && httpStatus.startsWith("1")) {
             // An interim response, after which the real one comes.
             return;
         } else if (!hasHeaders && (type == null || !type.startsWith("application/grpc"))) {
-            fail(ofHttp(http), "HTTP status code " + http + "\ninvalid content-type: " + type);
+            fail(
+                    fromHttpStatus(httpStatus),
+                    "HTTP status code " + httpStatus + "\ninvalid content-type: " + type);
         } else if (endsStream) {
             fail(Status.UNKNOWN, "missing GRPC status in response");
         }
@@ -73,7 +75,7 @@ final class Response {
     /**
      * Converts an HTTP status to a gRPC status, for responses of a proxy that does not speak gRPC.
      */
-    private static Status ofHttp(String code) {
+    private static Status fromHttpStatus(String code) {
         return switch (code) {
             case "400", "431" -> Status.INTERNAL;
             case "401" -> Status.UNAUTHENTICATED;

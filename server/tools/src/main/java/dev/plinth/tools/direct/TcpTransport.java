@@ -19,7 +19,7 @@ final class TcpTransport implements ByteTransport {
     /**
      * Creates a socket that is not connected yet.
      *
-     * @param nanosLeft is asked before connecting and before each read how long that may take
+     * @param nanosLeft supplies the time limit for connecting, and for each read
      */
     TcpTransport(LongSupplier nanosLeft) throws IOException {
         this.socket = SocketChannel.open().socket();

@@ -58,7 +58,7 @@ final class BucketDecoder {
     static String text(String bucket, byte[] key, byte[] value)
             throws InvalidProtocolBufferException {
         return switch (bucket) {
-            case "key" -> keyText(key, value);
+            case "key" -> keyBucketEntry(key, value);
             case "lease" -> lease(value);
             case "auth" -> auth(key, value);
             case "authRoles" -> role(value);
@@ -72,7 +72,8 @@ final class BucketDecoder {
         return "key=" + GoText.quote(key) + ", value=" + GoText.quote(value);
     }
 
-    private static String keyText(byte[] key, byte[] value) throws InvalidProtocolBufferException {
+    private static String keyBucketEntry(byte[] key, byte[] value)
+            throws InvalidProtocolBufferException {
         RevisionBytes revision = RevisionBytes.of(key);
         KeyValue stored = KeyValue.parseFrom(value);
         return String.format(
@@ -92,7 +93,7 @@ final class BucketDecoder {
     private static String valueText(byte[] value) {
         if (KubernetesValue.isBinary(value)) {
             try {
-                return LINE_BREAK_AND_INDENT.matcher(KubernetesValue.json(value)).replaceAll("");
+                return LINE_BREAK_AND_INDENT.matcher(KubernetesValue.toJson(value)).replaceAll("");
             } catch (UndecodableException _) {
                 // It only starts like a Kubernetes object.
             }

@@ -15,7 +15,7 @@ import java.util.List;
  */
 final class DecoderProgram implements AutoCloseable {
     // Both texts are those of etcd's tool, including the misspelled "deliminator".
-    private static final String NO_FORMAT =
+    private static final String BAD_FORMAT =
             "decoder output format is not right, print output anyway";
     private static final String AMBIGUOUS =
             "(*WARNING: data might contain deliminator used by etcd-dump-logs)";
@@ -29,8 +29,8 @@ final class DecoderProgram implements AutoCloseable {
         ProcessBuilder builder =
                 new ProcessBuilder(List.of(command.strip().split("\\s+")))
                         .redirectError(ProcessBuilder.Redirect.INHERIT);
-        // The launcher has replaced the user's locale for this process. Give the program the
-        // user's own.
+        // Plinth's launcher script has changed the locale variables of this process. Give the
+        // decoder the user's original ones.
         UserVariables.restore(builder.environment());
         process = builder.start();
         requests = process.outputWriter(StandardCharsets.US_ASCII);
@@ -50,7 +50,7 @@ final class DecoderProgram implements AutoCloseable {
         }
         String[] parts = response.split("\\|", -1);
         return switch (parts.length) {
-            case 1 -> NO_FORMAT + "\t" + response;
+            case 1 -> BAD_FORMAT + "\t" + response;
             case 2 -> parts[0] + "\t" + parts[1];
             default -> parts[0] + AMBIGUOUS + "\t" + response.substring(parts[0].length() + 1);
         };

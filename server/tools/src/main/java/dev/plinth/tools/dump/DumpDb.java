@@ -3,7 +3,7 @@ package dev.plinth.tools.dump;
 import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import java.io.InputStream;
 import java.util.List;
 
@@ -16,7 +16,7 @@ public final class DumpDb {
 
     /** Runs the command and ends the process with exit code 0, or 1 after an error. */
     public static void main(String[] words) {
-        System.exit(run(DumpContext.ofProcess(), ProcessWords.of(words)));
+        System.exit(run(DumpContext.ofProcess(), RawProcessInput.arguments(words)));
     }
 
     public static int run(DumpContext context, List<String> words) {
@@ -25,7 +25,7 @@ public final class DumpDb {
                                 "dump-db",
                                 "Prints the contents of a database file, given by its path or its"
                                         + " data directory.")
-                        .exactNames()
+                        .requireFullNamesInTool()
                         .add(
                                 new HashCommand(context).command(),
                                 new IterateBucketCommand(context).command(),

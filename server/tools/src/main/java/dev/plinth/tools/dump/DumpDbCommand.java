@@ -69,11 +69,11 @@ abstract class DumpDbCommand extends ToolCommand {
      * in {@code db} is the file itself, and any other one is the data directory.
      */
     final Path file() throws CommandFailure, IOException {
-        String named = argument(0);
+        String pathArgument = argument(0);
         Path path =
-                named.endsWith(DB_FILE_NAME)
-                        ? Path.of(named)
-                        : DataDirPath.locate(Path.of(named))
+                pathArgument.endsWith(DB_FILE_NAME)
+                        ? Path.of(pathArgument)
+                        : DataDirPath.locate(Path.of(pathArgument))
                                 .resolve("member", "snap", DB_FILE_NAME);
         Path file = context.directory().resolve(path);
         if (!context.disk().exists(file)) {
@@ -84,15 +84,15 @@ abstract class DumpDbCommand extends ToolCommand {
 
     /** A task that reads the database in one transaction. */
     @FunctionalInterface
-    interface Reading {
+    interface ReadTask {
         void accept(ReadTransaction transaction) throws CommandFailure, IOException;
     }
 
-    final void read(Reading reading) throws CommandFailure, IOException {
+    final void readDatabase(ReadTask task) throws CommandFailure, IOException {
         Options options = Options.defaults().withReadOnly(true).withLockWait(lockWait());
         try (Database database = Database.open(context.disk(), file(), options);
                 ReadTransaction transaction = database.beginRead()) {
-            reading.accept(transaction);
+            task.accept(transaction);
         }
     }
 

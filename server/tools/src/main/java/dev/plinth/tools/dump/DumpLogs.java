@@ -4,7 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.GoText;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.config.FlagException;
@@ -83,7 +83,7 @@ public final class DumpLogs {
     }
 
     private static GoFlag indexFlag(String name, String help) {
-        return new GoFlag(name, FlagSyntax.Whole.UINT64, "0", help);
+        return new GoFlag(name, FlagSyntax.WholeNumber.UINT64, "0", help);
     }
 
     private static GoFlag textFlag(String name, String help) {
@@ -95,7 +95,7 @@ public final class DumpLogs {
      * for invalid flags.
      */
     public static void main(String[] words) {
-        System.exit(run(DumpContext.ofProcess(), ProcessWords.of(words)));
+        System.exit(run(DumpContext.ofProcess(), RawProcessInput.arguments(words)));
     }
 
     public static int run(DumpContext context, List<String> words) {
@@ -119,7 +119,7 @@ public final class DumpLogs {
             context.log(String.valueOf(e.getMessage()));
             return 1;
         } catch (InvalidPathException e) {
-            context.log(FileErrors.notUtf8(e.getInput()));
+            context.log(FileErrors.explainNotUtf8(e.getInput()));
             return 1;
         } finally {
             context.out().flush();
@@ -142,7 +142,7 @@ public final class DumpLogs {
         }
     }
 
-    private long unsigned(String flag) {
+    private long unsignedFlag(String flag) {
         return Long.parseUnsignedLong(flags.text(flag));
     }
 
@@ -151,12 +151,12 @@ public final class DumpLogs {
             throw new CommandFailure(
                     "Must provide data-dir argument (got [" + String.join(" ", arguments) + "])");
         }
-        if (!flags.text(START_SNAP).isEmpty() && unsigned(START_INDEX) != 0) {
+        if (!flags.text(START_SNAP).isEmpty() && unsignedFlag(START_INDEX) != 0) {
             throw new CommandFailure("start-snap and start-index flags cannot be used together.");
         }
-        Path member;
+        Path memberDirectory;
         try {
-            member =
+            memberDirectory =
                     DataDirPath.locate(context.directory().resolve(arguments.getFirst()))
                             .resolve("member");
         } catch (IOException e) {
@@ -164,12 +164,12 @@ public final class DumpLogs {
         }
         Path wal =
                 flags.text(WAL_DIR).isEmpty()
-                        ? member.resolve("wal")
+                        ? memberDirectory.resolve("wal")
                         : context.directory().resolve(flags.text(WAL_DIR));
         if (flags.bool(RAW)) {
             dumpRaw(wal);
         } else {
-            dumpEntries(wal, member.resolve("snap"));
+            dumpEntries(wal, memberDirectory.resolve("snap"));
         }
     }
 
@@ -181,7 +181,7 @@ public final class DumpLogs {
                     "flags --start-snap, --entry-type, --stream-decoder cannot be used in the RAW mode.");
         }
         try {
-            new RawLog(context, unsigned(START_INDEX)).print(wal);
+            new RawLogPrinter(context, unsignedFlag(START_INDEX)).print(wal);
         } catch (IOException e) {
             throw new CommandFailure("Error: Failed to read directory content: " + e.getMessage());
         }
@@ -189,12 +189,12 @@ public final class DumpLogs {
 
     // ---- where to start ----
 
-    private void dumpEntries(Path wal, Path snap) throws CommandFailure {
+    private void dumpEntries(Path wal, Path snapDir) throws CommandFailure {
         SnapshotMark from =
                 flags.isGiven(START_INDEX)
                         ? startAtIndex(wal)
-                        : startAtSnapshot(snapshotFile(snap));
-        Replay replay = replay(wal, from);
+                        : startAtSnapshot(snapshotFile(snapDir));
+        Replay replay = readLog(wal, from);
         List<LogEntry> entries = replay.entries().stream().filter(this::isBeforeEnd).toList();
         printMetadata(replay);
         out.println("WAL entries: " + entries.size());
@@ -212,7 +212,7 @@ public final class DumpLogs {
     }
 
     private boolean isBeforeEnd(LogEntry entry) {
-        long end = unsigned(END_INDEX);
+        long end = unsignedFlag(END_INDEX);
         return end == 0 || Long.compareUnsigned(entry.index(), end) < 0;
     }
 
@@ -221,7 +221,7 @@ public final class DumpLogs {
      * log is read: the log's snapshot mark at that index, or else a made-up one with term 0.
      */
     private SnapshotMark startAtIndex(Path wal) throws CommandFailure {
-        long index = unsigned(START_INDEX);
+        long index = unsignedFlag(START_INDEX);
         out.println("Start dumping log entries from index " + Long.toUnsignedString(index) + ".");
         try {
             return SnapshotMarks.valid(context.disk(), wal).stream()
@@ -233,12 +233,12 @@ public final class DumpLogs {
         }
     }
 
-    private Optional<SnapshotFile> snapshotFile(Path snap) throws CommandFailure {
+    private Optional<SnapshotFile> snapshotFile(Path snapDir) throws CommandFailure {
         try {
             String chosen = flags.text(START_SNAP);
             return chosen.isEmpty()
-                    ? newestSnapshot(snap)
-                    : Optional.of(SnapshotDirectory.read(context.disk(), snap.resolve(chosen)));
+                    ? newestSnapshot(snapDir)
+                    : Optional.of(SnapshotDirectory.read(context.disk(), snapDir.resolve(chosen)));
         } catch (IOException e) {
             throw new CommandFailure("Failed loading snapshot: " + e.getMessage());
         }
@@ -248,18 +248,18 @@ public final class DumpLogs {
      * Finds the newest readable snapshot. It only skips unreadable files, whereas a member would
      * rename them.
      */
-    private Optional<SnapshotFile> newestSnapshot(Path snap) throws IOException {
-        if (!context.disk().exists(snap)) {
+    private Optional<SnapshotFile> newestSnapshot(Path snapDir) throws IOException {
+        if (!context.disk().exists(snapDir)) {
             return Optional.empty();
         }
         List<String> names =
-                context.disk().list(snap).stream()
+                context.disk().list(snapDir).stream()
                         .filter(name -> name.endsWith(".snap"))
                         .sorted(Comparator.reverseOrder())
                         .toList();
         for (String name : names) {
             try {
-                return Optional.of(SnapshotDirectory.read(context.disk(), snap.resolve(name)));
+                return Optional.of(SnapshotDirectory.read(context.disk(), snapDir.resolve(name)));
             } catch (SnapshotFileException e) {
                 context.log("Warning: skipped: " + e.getMessage());
             }
@@ -303,7 +303,7 @@ public final class DumpLogs {
         }
     }
 
-    private Replay replay(Path wal, SnapshotMark from) throws CommandFailure {
+    private Replay readLog(Path wal, SnapshotMark from) throws CommandFailure {
         try {
             Replay replay = Replay.read(context.disk(), wal, from);
             // With -start-index, the log need not have a snapshot mark at that position.

@@ -31,10 +31,10 @@ sealed interface EntryContent {
      * The number of the field of {@code InternalRaftRequest} in which etcd up to 3.6 can embed a
      * request of the V2 API.
      */
-    int EMBEDDED_V2 = 2;
+    int EMBEDDED_V2_FIELD = 2;
 
     /** The methods of V2 requests. */
-    Set<String> METHODS = Set.of("GET", "QGET", "PUT", "POST", "DELETE", "SYNC");
+    Set<String> V2_METHODS = Set.of("GET", "QGET", "PUT", "POST", "DELETE", "SYNC");
 
     /**
      * Returns the entry's type and its data, separated by a tab. The type is {@code norm} for a
@@ -43,7 +43,7 @@ sealed interface EntryContent {
     String text();
 
     /** A request of the V3 API. */
-    record Internal(InternalRaftRequest request) implements EntryContent {
+    record V3(InternalRaftRequest request) implements EntryContent {
         @Override
         public String text() {
             return "norm\t" + CompactText.of(request);
@@ -99,7 +99,7 @@ sealed interface EntryContent {
         }
     }
 
-    record Membership(String method, long id) implements EntryContent {
+    record MembershipChange(String method, long id) implements EntryContent {
         @Override
         public String text() {
             return "conf\tmethod=" + method + " id=" + Long.toHexString(id);
@@ -135,24 +135,25 @@ sealed interface EntryContent {
         }
         try {
             ConfChange change = ConfChange.decode(payload, 0, payload.length);
-            return new Membership(change.type().toString(), change.nodeId());
+            return new MembershipChange(change.type().toString(), change.nodeId());
         } catch (RaftDecodeException e) {
             return new Unknown("conf");
         }
     }
 
     /**
-     * Decodes a normal entry. It is an {@code InternalRaftRequest}, which may have a V2 request
-     * embedded, or a bare V2 request. The last kind often does not parse as an {@code
-     * InternalRaftRequest}.
+     * Decodes a normal entry. It is either a bare V2 request, or an {@code InternalRaftRequest},
+     * which may have a V2 request embedded. A bare V2 request often fails to parse as an {@code
+     * InternalRaftRequest}, but not always.
      */
     private static EntryContent decodeNormal(byte[] payload) {
         try {
             InternalRaftRequest request = InternalRaftRequest.parseFrom(payload);
             var unknown = request.getUnknownFields();
-            List<ByteString> embedded = unknown.getField(EMBEDDED_V2).getLengthDelimitedList();
+            List<ByteString> embedded =
+                    unknown.getField(EMBEDDED_V2_FIELD).getLengthDelimitedList();
             if (embedded.isEmpty()) {
-                return new Internal(withoutPassword(request));
+                return new V3(withoutPassword(request));
             }
             ByteString field = embedded.getFirst();
             return decodeV2(isV2Method(field) ? payload : field.toByteArray());
@@ -166,7 +167,7 @@ sealed interface EntryContent {
      * then a bare V2 request, which has its method in field 2.
      */
     private static boolean isV2Method(ByteString field) {
-        return METHODS.contains(field.toString(StandardCharsets.US_ASCII));
+        return V2_METHODS.contains(field.toString(StandardCharsets.US_ASCII));
     }
 
     private static InternalRaftRequest withoutPassword(InternalRaftRequest request) {

@@ -1,7 +1,7 @@
 package dev.plinth.tools.dump;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.tools.dump.EntryContent.Internal;
+import dev.plinth.tools.dump.EntryContent.V3;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +26,7 @@ final class EntryFilter {
                             Map.entry("ConfigChange", EntryFilter::isMembershipChange),
                             Map.entry("Normal", content -> !isMembershipChange(content)),
                             Map.entry("Request", EntryContent.V2.class::isInstance),
-                            Map.entry("InternalRaftRequest", Internal.class::isInstance),
+                            Map.entry("InternalRaftRequest", V3.class::isInstance),
                             Map.entry("IRRRange", has(InternalRaftRequest::hasRange)),
                             Map.entry("IRRPut", has(InternalRaftRequest::hasPut)),
                             Map.entry("IRRDeleteRange", has(InternalRaftRequest::hasDeleteRange)),
@@ -47,13 +47,13 @@ final class EntryFilter {
     /**
      * Creates a filter from a comma-separated list of kinds.
      *
-     * @param unknown called for each unknown kind, which is ignored
+     * @param onUnknownKind called for each unknown kind, which is ignored
      */
-    EntryFilter(String kindNames, Consumer<String> unknown) {
+    EntryFilter(String kindNames, Consumer<String> onUnknownKind) {
         for (String name : kindNames.split(",", -1)) {
             Predicate<EntryContent> kind = KINDS.get(name);
             if (kind == null) {
-                unknown.accept(name);
+                onUnknownKind.accept(name);
             } else {
                 wanted.add(kind);
             }
@@ -65,11 +65,11 @@ final class EntryFilter {
     }
 
     private static boolean isMembershipChange(EntryContent content) {
-        return content instanceof EntryContent.Membership
+        return content instanceof EntryContent.MembershipChange
                 || (content instanceof EntryContent.Unknown(String kind) && kind.equals("conf"));
     }
 
     private static Predicate<EntryContent> has(Predicate<InternalRaftRequest> field) {
-        return content -> content instanceof Internal(var request) && field.test(request);
+        return content -> content instanceof V3(var request) && field.test(request);
     }
 }

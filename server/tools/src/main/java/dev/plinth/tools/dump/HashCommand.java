@@ -20,7 +20,7 @@ final class HashCommand extends DumpDbCommand {
 
     @Override
     void dump() throws CommandFailure, IOException {
-        read(transaction -> {
+        readDatabase(transaction -> {
             context().out().println("db path: " + file());
             context().out().println("Hash: " + BackendHash.of(transaction));
         });

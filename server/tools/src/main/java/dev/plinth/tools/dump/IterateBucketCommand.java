@@ -24,7 +24,7 @@ final class IterateBucketCommand extends DumpDbCommand {
                         .flags(
                                 Flag.unsigned(
                                         "limit",
-                                        /* initial= */ 0,
+                                        /* defaultValue= */ 0,
                                         "max number of key-value pairs to iterate (0 to iterate"
                                                 + " all)"),
                                 Flag.bool("decode", "true to decode Protocol Buffer encoded data")),
@@ -34,7 +34,7 @@ final class IterateBucketCommand extends DumpDbCommand {
     @Override
     void dump() throws CommandFailure, IOException {
         long limit = flags().number("limit");
-        read(transaction -> {
+        readDatabase(transaction -> {
             Bucket bucket = transaction.root().bucket(RawText.encode(argument(1)));
             if (bucket == null) {
                 throw new CommandFailure("got nil bucket for " + argument(1));

@@ -16,7 +16,7 @@ final class ListBucketCommand extends DumpDbCommand {
 
     @Override
     void dump() throws CommandFailure, IOException {
-        read(transaction -> {
+        readDatabase(transaction -> {
             Cursor names = transaction.root().cursor();
             for (boolean more = names.first(); more; more = names.next()) {
                 context().out().writeBytes(names.keyBytes());

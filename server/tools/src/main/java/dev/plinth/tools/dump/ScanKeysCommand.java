@@ -56,11 +56,11 @@ final class ScanKeysCommand extends DumpDbCommand {
      * entries continues on the overflow pages after it.
      */
     private long printPage(RawPages pages, long page, long startRevision) {
-        try (RawRun run = pages.read(page)) {
-            if (run.type().equals(LEAF)) {
-                printLeaf(run, page, startRevision);
+        try (RawRun rawPage = pages.read(page)) {
+            if (rawPage.type().equals(LEAF)) {
+                printLeaf(rawPage, page, startRevision);
             }
-            return run.overflow() + 1;
+            return rawPage.overflow() + 1;
         } catch (DatabaseException e) {
             context()
                     .log("Reading page " + page + " failed: " + e.getMessage() + ". Continuing...");
@@ -68,22 +68,22 @@ final class ScanKeysCommand extends DumpDbCommand {
         }
     }
 
-    private void printLeaf(RawRun run, long page, long startRevision) {
-        for (int i = 0; i < run.count(); i++) {
-            if (run.isBucket(i)) {
+    private void printLeaf(RawRun rawPage, long page, long startRevision) {
+        for (int i = 0; i < rawPage.count(); i++) {
+            if (rawPage.isBucket(i)) {
                 // The page belongs to the list of buckets and has no revisions.
                 return;
             }
-            byte[] key = run.key(i);
+            byte[] key = rawPage.key(i);
             try {
                 RevisionBytes revision = RevisionBytes.of(key);
                 if (revision.main() < startRevision) {
                     continue;
                 }
-                String place = "pageID=" + page + ", index=" + i + "/" + (run.count() - 1);
+                String place = "pageID=" + page + ", index=" + i + "/" + (rawPage.count() - 1);
                 context()
                         .out()
-                        .println(place + ", " + BucketDecoder.text("key", key, run.value(i)));
+                        .println(place + ", " + BucketDecoder.text("key", key, rawPage.value(i)));
             } catch (InvalidProtocolBufferException e) {
                 // Probably a page of another bucket, where no key is a revision.
                 String place = "pageID: " + page + ", index: " + i;

@@ -7,7 +7,7 @@ import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.diagnostics.Layout;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import dev.plinth.tools.keyspace.MemberConnections.Response;
 import dev.plinth.tools.text.SnapshotFile;
 import java.io.IOException;
@@ -25,7 +25,7 @@ import java.util.zip.ZipOutputStream;
  */
 public record AllStoresSaver(Invocation invocation) {
     /** Writes the snapshot of the main store. */
-    public interface MainStore {
+    public interface MainStoreWriter {
         void writeTo(OutputStream out) throws CallFailure, IOException;
     }
 
@@ -34,16 +34,16 @@ public record AllStoresSaver(Invocation invocation) {
      *
      * @param file the name of the saved file. If a keyspace has failed and the wanted name is
      *     taken, it ends with {@code .incomplete}
-     * @param failed the keyspaces that could not be saved. The file has all others
+     * @param failedKeyspaces the keyspaces that could not be saved. The file has all others
      */
-    public record Saved(String file, List<String> failed) {}
+    public record SaveResult(String file, List<String> failedKeyspaces) {}
 
-    public Saved save(String file, MainStore main) throws CallFailure, IOException {
+    public SaveResult save(String file, MainStoreWriter main) throws CallFailure, IOException {
         try (MemberConnections connections =
                         new MemberConnections(invocation.flags(), invocation.settings());
                 SnapshotFile out = new SnapshotFile(invocation.directory(), file)) {
-            // List the keyspaces first. The main store's snapshot includes the list of keyspaces,
-            // and so has a record of each keyspace in the archive.
+            // List the keyspaces before saving the main store. The main store's snapshot includes
+            // the catalog, which then has a record of each keyspace in the archive.
             Response<MemberReport> catalog =
                     connections.preferredReport(
                             new MemberReport.Request(
@@ -56,27 +56,28 @@ public record AllStoresSaver(Invocation invocation) {
                 invocation.warn(
                         "the main store has no quorum, so the list of keyspaces may be out of date");
             }
-            ZipOutputStream zip = SnapshotArchive.writeTo(Channels.newOutputStream(out.channel()));
+            ZipOutputStream zip =
+                    SnapshotArchive.newOutputStream(Channels.newOutputStream(out.channel()));
             zip.putNextEntry(new ZipEntry(SnapshotArchive.MAIN));
             main.writeTo(zip);
             List<String> failed = new ArrayList<>();
             for (int i = 0; i < keyspaces.size(); i++) {
-                KeyspaceEntry each = keyspaces.get(i);
+                KeyspaceEntry keyspace = keyspaces.get(i);
                 String title =
                         "keyspace "
-                                + each.name()
+                                + keyspace.name()
                                 + " ("
                                 + (i + 1)
                                 + " of "
                                 + keyspaces.size()
                                 + ")";
-                zip.putNextEntry(SnapshotArchive.entryOf(each.name(), each.id()));
+                zip.putNextEntry(SnapshotArchive.entryOf(keyspace.name(), keyspace.id()));
                 try {
                     long bytes =
                             new SnapshotSaver(
-                                            invocation.forKeyspace(each.name()),
+                                            invocation.forKeyspace(keyspace.name()),
                                             connections,
-                                            Layout.SIMPLE)
+                                            ResultFormat.SIMPLE)
                                     .writeTo(zip);
                     invocation
                             .console()
@@ -84,17 +85,17 @@ public record AllStoresSaver(Invocation invocation) {
                 } catch (CallFailure | RefusedException e) {
                     // Its entry in the archive stays incomplete, so a restore reports it as missing
                     // too.
-                    failed.add(each.name());
+                    failed.add(keyspace.name());
                     invocation.warn("cannot save " + title + ": " + e.getMessage());
                 }
             }
             zip.finish();
             zip.flush();
             if (!failed.isEmpty()) {
-                return new Saved(out.finishIncomplete(), failed);
+                return new SaveResult(out.finishIncomplete(), failed);
             }
             out.finish();
-            return new Saved(file, failed);
+            return new SaveResult(file, failed);
         }
     }
 }

@@ -6,7 +6,7 @@ import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.ChangeRequest;
 import dev.plinth.keyspaces.admin.ChangeRequest.Action;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
-import dev.plinth.keyspaces.admin.Lookup;
+import dev.plinth.keyspaces.admin.KeyspaceLookup;
 import dev.plinth.keyspaces.admin.MainAccess;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.MemberReport.Detail;
@@ -19,7 +19,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.diagnostics.Layout;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import dev.plinth.tools.keyspace.MemberConnections.Response;
 import dev.plinth.tools.keyspace.MemberConnections.Survey;
 import dev.plinth.tools.util.PreparedSnapshot;
@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  * Runs the subcommands of {@code plinth ctl keyspace} that change something: {@code create}, {@code
  * update}, {@code delete}, {@code undelete}, {@code disarm}, {@code repair} and {@code restore}.
  * Each builds a {@link ChangeRequest} from the flags, sends it with a {@link ChangeSubmitter}, and
- * prints the outcome. The <i>maker</i> is the member that gets the request and makes the change.
+ * prints the outcome. The <i>coordinator</i> is the member that gets the request and makes the
+ * change.
  */
 final class ChangeCommands {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -49,7 +50,7 @@ final class ChangeCommands {
 
     private final Invocation invocation;
     private final ParsedFlags flags;
-    private final Input input;
+    private final KeyspaceFlagReader input;
     private final String name;
     private final MemberConnections connections;
     private final ChangeMessages messages;
@@ -58,8 +59,8 @@ final class ChangeCommands {
     ChangeCommands(Invocation invocation, MemberConnections connections, ChangeMessages messages) {
         this.invocation = invocation;
         this.flags = invocation.flags();
-        this.input = new Input(flags);
-        this.name = invocation.name();
+        this.input = new KeyspaceFlagReader(flags);
+        this.name = invocation.keyspaceName();
         this.connections = connections;
         this.messages = messages;
         this.followUps = new FollowUpWarnings(invocation, connections);
@@ -81,26 +82,26 @@ final class ChangeCommands {
             }
         }
         long bump = input.revisionBump(/* min= */ 0);
-        Response<MemberReport> maker = chooseMaker();
-        if (flags.isOn("if-missing") && acceptsExisting(maker, settings)) {
+        Response<MemberReport> coordinator = chooseCoordinator();
+        if (flags.isOn("if-missing") && reportIfExists(coordinator, settings)) {
             return;
         }
         ChangeRequest change =
                 changeRequest(Action.CREATE, input.id(), settings, /* keepMillis= */ 0);
-        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, maker);
+        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, coordinator);
         Outcome outcome;
         try (PreparedSnapshot snapshot = flags.isGiven("from") ? prepareSnapshot() : null) {
             submitter.check(change);
             outcome =
                     snapshot == null
-                            ? submitter.make(change)
-                            : submitter.make(
+                            ? submitter.submit(change)
+                            : submitter.submit(
                                     change,
                                     snapshot.build(name, /* liveRevision= */ 0, bump),
-                                    snapshot.revision());
+                                    snapshot.bumpedRevision());
         } catch (CallFailure e) {
             // Another caller may have just created it: several pods may run the same script.
-            if (flags.isOn("if-missing") && acceptsExisting(chooseMaker(), settings)) {
+            if (flags.isOn("if-missing") && reportIfExists(chooseCoordinator(), settings)) {
                 return;
             }
             throw e;
@@ -108,23 +109,26 @@ final class ChangeCommands {
         messages.print(
                 "Created keyspace " + name + ".",
                 outcome,
-                maker.document().members(),
-                /* showsAccess= */ true);
-        followUps.warnOfEarlierClients(maker.document(), outcome);
+                coordinator.document().members(),
+                /* showsHowToConnect= */ true);
+        followUps.warnOfEarlierClients(coordinator.document(), outcome);
         followUps.warnOfClosedPort(Address.NONE, outcome);
     }
 
     /**
-     * Handles {@code --if-missing}. If the keyspace exists, this says so and returns true. If it is
-     * still being created, this waits for that first.
+     * Handles {@code --if-missing}. If the keyspace exists, this prints a message and returns true.
+     * If the keyspace is still being created, this first waits until it is active.
      */
-    private boolean acceptsExisting(Response<MemberReport> maker, ChangeRequest.Settings wanted)
+    private boolean reportIfExists(
+            Response<MemberReport> coordinator, ChangeRequest.Settings wanted)
             throws CallFailure, ToolFailure {
         var deadline = ChangeSubmitter.deadline(flags);
-        for (MemberReport report = maker.document(); ; report = chooseMaker().document()) {
+        for (MemberReport report = coordinator.document();
+                ;
+                report = chooseCoordinator().document()) {
             KeyspaceEntry entry;
             try {
-                entry = Lookup.live(report.keyspaces(), name, /* id= */ "");
+                entry = KeyspaceLookup.findLive(report.keyspaces(), name, /* id= */ "");
             } catch (RefusedException _) {
                 return false;
             }
@@ -138,7 +142,7 @@ final class ChangeCommands {
                         "Keyspace " + name + " exists already.",
                         Outcome.unchanged(report.member(), MainAccess.UNCHANGED, entry),
                         report.members(),
-                        /* showsAccess= */ true);
+                        /* showsHowToConnect= */ true);
                 return true;
             }
             if (deadline.isExpired() || Thread.currentThread().isInterrupted()) {
@@ -150,7 +154,7 @@ final class ChangeCommands {
 
     void update() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
         boolean isMain = name.equals(Catalog.MAIN);
-        List<AccessPolicy.Decision> decisions = input.decisions();
+        List<AccessPolicy.Decision> decisions = input.accessDecisions();
         if (decisions.isEmpty()
                 && Stream.of("port", "quota", "server-name", "client-name")
                         .flatMap(flag -> Stream.of(flag, "add-" + flag, "remove-" + flag))
@@ -163,16 +167,16 @@ final class ChangeCommands {
         }
         // 0 stands for an unchanged quota.
         long quota = flags.isGiven("quota") ? input.quotaBytes() : 0;
-        Response<MemberReport> maker = chooseMaker();
-        MemberReport report = maker.document();
+        Response<MemberReport> coordinator = chooseCoordinator();
+        MemberReport report = coordinator.document();
         if (isMain && !decisions.isEmpty() && report.access() == null) {
             throw ToolFailure.error(
-                    maker.endpoint()
+                    coordinator.endpoint()
                             + " runs Plinth 0.4.0, which knows neither --admit nor --older-members; upgrade it first");
         }
         Address before = report.main();
         if (!isMain) {
-            KeyspaceEntry entry = Lookup.live(report.keyspaces(), name, /* id= */ "");
+            KeyspaceEntry entry = KeyspaceLookup.findLive(report.keyspaces(), name, /* id= */ "");
             before = entry.address();
             quota = quota == 0 ? entry.quotaBytes() : quota;
         }
@@ -183,11 +187,11 @@ final class ChangeCommands {
                         /* id= */ "",
                         new ChangeRequest.Settings(before, after, quota, decisions),
                         /* keepMillis= */ 0);
-        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, maker);
+        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, coordinator);
         if (!after.equals(before) || !decisions.isEmpty()) {
             submitter.check(change);
         }
-        Outcome outcome = submitter.make(change);
+        Outcome outcome = submitter.submit(change);
         if (isMain) {
             messages.printMain(after, outcome);
         } else {
@@ -195,10 +199,10 @@ final class ChangeCommands {
                     "Updated keyspace " + name + ".",
                     outcome,
                     report.members(),
-                    /* showsAccess= */ true);
+                    /* showsHowToConnect= */ true);
             followUps.warnOfClosedPort(before, outcome);
             if (flags.isGiven("quota")) {
-                followUps.warnOfRefusedPuts(maker.endpoint(), outcome);
+                followUps.warnOfRefusedPuts(coordinator.endpoint(), outcome);
             }
         }
     }
@@ -206,19 +210,21 @@ final class ChangeCommands {
     void delete() throws CommandFailure, ToolFailure, CallFailure, RefusedException, IOException {
         long keepMillis = input.keepMillis();
         rejectMainStore();
-        Response<MemberReport> maker = chooseMaker();
-        KeyspaceEntry entry = Lookup.toDelete(maker.document().keyspaces(), name, input.id());
+        Response<MemberReport> coordinator = chooseCoordinator();
+        KeyspaceEntry entry =
+                KeyspaceLookup.findForDeletion(
+                        coordinator.document().keyspaces(), name, input.id());
         invocation.confirm(
                 "This deletes keyspace "
                         + name
                         + (keepMillis == 0
                                 ? " for good."
                                 : ". Its files stay for " + flags.text("keep") + "."));
-        // Send the ID, so that this cannot delete a keyspace that has taken over the name while the
-        // user typed.
+        // Send the ID, because another keyspace may have taken the name while the user was
+        // confirming.
         Outcome outcome =
-                new ChangeSubmitter(invocation, connections, maker)
-                        .make(
+                new ChangeSubmitter(invocation, connections, coordinator)
+                        .submit(
                                 changeRequest(
                                         Action.DELETE,
                                         entry.id(),
@@ -228,16 +234,16 @@ final class ChangeCommands {
         boolean isKept = keepMillis > 0 && outcome.former() != null;
         messages.print(
                 "Deleted keyspace " + name + (isKept ? "." : ". The members remove its files now."),
-                isKept ? outcome : withoutFormer(outcome),
-                maker.document().members(),
-                /* showsAccess= */ false);
+                isKept ? outcome : withoutFormerKeyspace(outcome),
+                coordinator.document().members(),
+                /* showsHowToConnect= */ false);
     }
 
     /**
      * Removes the deleted or replaced keyspace from an outcome, so that no message says that its
      * files are kept.
      */
-    private static Outcome withoutFormer(Outcome outcome) {
+    private static Outcome withoutFormerKeyspace(Outcome outcome) {
         return new Outcome(
                 outcome.member(),
                 outcome.access(),
@@ -250,29 +256,29 @@ final class ChangeCommands {
 
     void undelete() throws CommandFailure, ToolFailure, CallFailure {
         rejectMainStore();
-        Response<MemberReport> maker = chooseMaker();
+        Response<MemberReport> coordinator = chooseCoordinator();
         ChangeRequest change =
                 changeRequest(
                         Action.UNDELETE, input.id(), /* settings= */ null, /* keepMillis= */ 0);
-        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, maker);
+        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, coordinator);
         submitter.check(change);
-        Outcome outcome = submitter.make(change);
+        Outcome outcome = submitter.submit(change);
         messages.print(
                 "Brought keyspace " + name + " back.",
                 outcome,
-                maker.document().members(),
-                /* showsAccess= */ true);
-        followUps.warnOfEarlierClients(maker.document(), outcome);
+                coordinator.document().members(),
+                /* showsHowToConnect= */ true);
+        followUps.warnOfEarlierClients(coordinator.document(), outcome);
     }
 
     void disarm() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
         rejectMainStore();
         Survey<MemberReport> survey =
-                connections.reports(new MemberReport.Request(name, Detail.REPLICAS));
+                connections.collectReports(new MemberReport.Request(name, Detail.REPLICAS));
         String id = liveKeyspace(survey).id();
         // Choose a member whose replica knows a leader. The replica that has caused the alarm may
         // have stopped.
-        Response<MemberReport> maker =
+        Response<MemberReport> coordinator =
                 survey.responses().values().stream()
                         .filter(response ->
                                 replicas(response, id)
@@ -284,21 +290,21 @@ final class ChangeCommands {
                                                 + name));
         messages.print(
                 "Keyspace " + name + " has no alarm now.",
-                new ChangeSubmitter(invocation, connections, maker)
-                        .make(
+                new ChangeSubmitter(invocation, connections, coordinator)
+                        .submit(
                                 changeRequest(
                                         Action.DISARM,
                                         id,
                                         /* settings= */ null,
                                         /* keepMillis= */ 0)),
                 survey.members(),
-                /* showsAccess= */ false);
+                /* showsHowToConnect= */ false);
     }
 
     void repair() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
         rejectMainStore();
         Survey<MemberReport> survey =
-                connections.reports(new MemberReport.Request(name, Detail.REPLICAS));
+                connections.collectReports(new MemberReport.Request(name, Detail.REPLICAS));
         String id = liveKeyspace(survey).id();
         MemberReport.Member member =
                 flags.isGiven("member")
@@ -316,14 +322,14 @@ final class ChangeCommands {
                 "Member %s replaces its replica. Follow that with plinth ctl keyspace status %s"
                         .formatted(MemberConnections.name(member), name),
                 new ChangeSubmitter(invocation, connections, memberResponse)
-                        .make(
+                        .submit(
                                 changeRequest(
                                         Action.REPAIR,
                                         id,
                                         /* settings= */ null,
                                         /* keepMillis= */ 0)),
                 survey.members(),
-                /* showsAccess= */ false);
+                /* showsHowToConnect= */ false);
     }
 
     private MemberReport.Member memberNamedByFlag(Survey<MemberReport> survey) throws ToolFailure {
@@ -331,13 +337,14 @@ final class ChangeCommands {
         List<MemberReport.Member> found =
                 survey.members().stream()
                         .filter(one ->
-                                one.name().equals(typed) || one.id().equals(Input.plainId(typed)))
+                                one.name().equals(typed)
+                                        || one.id().equals(KeyspaceFlagReader.normalizeId(typed)))
                         .toList();
         if (found.size() != 1) {
             throw ToolFailure.error(
                     "--member \"%s\" names %s; see plinth ctl member list"
                             .formatted(
-                                    Layout.safe(typed),
+                                    ResultFormat.escape(typed),
                                     found.isEmpty() ? "no member" : "several members"));
         }
         return found.getFirst();
@@ -368,52 +375,55 @@ final class ChangeCommands {
         long bump = input.revisionBump(/* min= */ 1);
         rejectMainStore();
         try (PreparedSnapshot snapshot = prepareSnapshot()) {
-            Response<MemberReport> maker = chooseMaker();
-            String id = Lookup.live(maker.document().keyspaces(), name, /* id= */ "").id();
+            Response<MemberReport> coordinator = chooseCoordinator();
+            String id =
+                    KeyspaceLookup.findLive(coordinator.document().keyspaces(), name, /* id= */ "")
+                            .id();
             invocation.confirm(
                     "This replaces all keys, leases and users of keyspace " + name + ".");
             Survey<MemberReport> survey =
-                    connections.reports(new MemberReport.Request(name, Detail.REPLICAS));
-            long revision =
+                    connections.collectReports(new MemberReport.Request(name, Detail.REPLICAS));
+            long liveRevision =
                     survey.responses().values().stream()
                             .flatMap(response -> replicas(response, id))
                             .mapToLong(ReplicaReport::revision)
                             .max()
                             .orElse(0);
-            if (revision == 0) {
+            if (liveRevision == 0) {
                 invocation.warn(
                         "no replica tells the keyspace's revision. If its clients have seen a higher one"
                                 + " than the new one, restore again with a larger --bump-revision");
             }
-            FreshBackup backup = new FreshBackup(invocation, connections);
-            // Bring the backup up to date if the restore may need its end. If that fails for
-            // --to-time, a time after the backup's end must be refused.
+            BackupRefresher backup = new BackupRefresher(invocation, connections);
+            // For --to-time, bring the backup up to date first. If that fails, the backup may lack
+            // the latest writes, so a time after its end must be refused.
             if (flags.isGiven("to-time") && !backup.backUpNow(survey, id)) {
-                snapshot.distrustEndOfBackup();
-            } else if (snapshot.isNewestOfBackup()) {
+                snapshot.refuseTimeAfterEndOfBackup();
+            } else if (snapshot.usesNewestBackupState()) {
+                // The newest state can only be restored once the keyspace's backup has a full copy.
                 backup.awaitFirstCopy(survey, id);
             }
             Outcome outcome =
-                    new ChangeSubmitter(invocation, connections, maker)
-                            .make(
+                    new ChangeSubmitter(invocation, connections, coordinator)
+                            .submit(
                                     changeRequest(
                                             Action.RESTORE, id, /* settings= */ null, keepMillis),
-                                    snapshot.build(name, id, revision, bump),
-                                    snapshot.revision());
+                                    snapshot.build(name, id, liveRevision, bump),
+                                    snapshot.bumpedRevision());
             messages.print(
                     "Restored keyspace %s. It goes on at revision %s, and all earlier ones count as compacted."
-                            .formatted(name, snapshot.revision()),
-                    keepMillis > 0 ? outcome : withoutFormer(outcome),
-                    maker.document().members(),
-                    /* showsAccess= */ false);
+                            .formatted(name, snapshot.bumpedRevision()),
+                    keepMillis > 0 ? outcome : withoutFormerKeyspace(outcome),
+                    coordinator.document().members(),
+                    /* showsHowToConnect= */ false);
         }
     }
 
     private KeyspaceEntry liveKeyspace(Survey<MemberReport> survey) throws RefusedException {
         MemberReport best =
-                MemberConnections.preferConfirmed(
+                MemberConnections.bestReport(
                         survey.responses().values().stream().map(Response::document).toList());
-        return Lookup.live(best.keyspaces(), name, /* id= */ "");
+        return KeyspaceLookup.findLive(best.keyspaces(), name, /* id= */ "");
     }
 
     private static Stream<ReplicaReport> replicas(
@@ -434,7 +444,7 @@ final class ChangeCommands {
      * Asks the endpoints for the catalog, which is the list of keyspaces, and returns the report of
      * the member that will make the change.
      */
-    private Response<MemberReport> chooseMaker() throws CallFailure {
+    private Response<MemberReport> chooseCoordinator() throws CallFailure {
         return connections.preferredReport(new MemberReport.Request(name, Detail.CATALOG));
     }
 
@@ -453,6 +463,6 @@ final class ChangeCommands {
                 keepMillis,
                 /* content= */ null,
                 connections.ownServerNames(),
-                flags.command().takes("force") && flags.isOn("force"));
+                flags.command().hasFlag("force") && flags.isOn("force"));
     }
 }

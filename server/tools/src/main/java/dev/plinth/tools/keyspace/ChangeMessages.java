@@ -7,7 +7,7 @@ import dev.plinth.keyspaces.admin.Outcome;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.tools.diagnostics.Layout;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -18,15 +18,15 @@ import org.jspecify.annotations.Nullable;
  * Prints the result of a {@code plinth ctl keyspace} command that has changed something: what it
  * has done, and how clients connect.
  */
-record ChangeMessages(Console console, Layout layout) {
+record ChangeMessages(Console console, ResultFormat layout) {
     /**
      * What {@code -w json} prints.
      *
      * @param keyspace the keyspace after the change
      * @param endpoints the URLs at which clients reach it
-     * @param addedToMain the caller's server and client names, which were added to those of the
-     *     main store so that it still admits the caller
-     * @param former the keyspace that a deletion or a restore has ended
+     * @param addedToMain the names that were added to the main store's address so that it still
+     *     admits the caller: the caller's TLS server names and client names
+     * @param former the keyspace that was deleted, or that a restore has replaced
      * @param formerFiles where the member keeps the files of {@code former}
      * @param isStarting whether the keyspace does not serve yet
      * @param gains a sentence for each store to which clients have gained access
@@ -41,24 +41,24 @@ record ChangeMessages(Console console, Layout layout) {
             List<String> gains) {}
 
     /**
-     * Prints the sentence, and then the details of the outcome.
+     * Prints the headline, and then the details of the outcome.
      *
-     * @param showsAccess whether to say how clients connect
+     * @param showsHowToConnect whether to say how clients connect
      */
     void print(
-            String sentence,
+            String headline,
             Outcome outcome,
             List<MemberReport.Member> members,
-            boolean showsAccess) {
+            boolean showsHowToConnect) {
         // A deletion has only a former keyspace. A restore has both the new and the former one.
         KeyspaceEntry keyspace = outcome.keyspace();
         KeyspaceEntry former = outcome.former();
         List<String> endpoints =
                 keyspace == null ? List.of() : endpoints(keyspace.address(), members);
         Address added = outcome.access().added();
-        if (layout == Layout.JSON) {
+        if (layout == ResultFormat.JSON) {
             console.println(
-                    Layout.json(
+                    ResultFormat.json(
                             new Document(
                                     keyspace,
                                     endpoints,
@@ -69,14 +69,14 @@ record ChangeMessages(Console console, Layout layout) {
                                     outcome.gains())));
             return;
         }
-        List<String> lines = new ArrayList<>(List.of(sentence));
+        List<String> lines = new ArrayList<>(List.of(headline));
         if (keyspace != null && outcome.isStarting()) {
             lines.add(
                     "It is still starting, so calls may fail; see plinth ctl keyspace status "
                             + keyspace.name()
                             + ".");
         }
-        if (keyspace != null && showsAccess) {
+        if (keyspace != null && showsHowToConnect) {
             lines.add(
                     "Its ID is %s, and its quota %s."
                             .formatted(
@@ -93,8 +93,7 @@ record ChangeMessages(Console console, Layout layout) {
         lines.addAll(outcome.gains());
         if (former != null && former.isOrphan()) {
             // An orphan is only a record from a snapshot of the main store. It has never run in
-            // this
-            // cluster, so undelete would refuse it.
+            // this cluster, so undelete would refuse it.
             lines.add(
                     "A member that has files of it from before the main store's restore keeps them until %s, in %s."
                             .formatted(former.keptUntil(), outcome.formerFiles()));
@@ -115,17 +114,17 @@ record ChangeMessages(Console console, Layout layout) {
                 lines.add("That takes the revision back too, so restart its clients afterwards.");
             }
         }
-        lines.forEach(line -> console.println(Layout.safe(line)));
+        lines.forEach(line -> console.println(ResultFormat.escape(line)));
     }
 
     void printMain(Address main, Outcome outcome) {
         console.println(
-                layout == Layout.JSON
-                        ? Layout.json(main)
-                        : Layout.safe("The main store has " + names(main) + "."));
+                layout == ResultFormat.JSON
+                        ? ResultFormat.json(main)
+                        : ResultFormat.escape("The main store has " + names(main) + "."));
         // The JSON document has only the names, so the other lines go to the error stream.
-        Consumer<String> out = layout == Layout.JSON ? console::error : console::println;
-        outcome.gains().stream().map(Layout::safe).forEach(out);
+        Consumer<String> out = layout == ResultFormat.JSON ? console::error : console::println;
+        outcome.gains().stream().map(ResultFormat::escape).forEach(out);
     }
 
     private static List<String> connectionAdvice(Address address, List<String> endpoints) {
@@ -147,9 +146,12 @@ record ChangeMessages(Console console, Layout layout) {
     }
 
     /**
-     * Returns the URLs at which clients reach a keyspace. Server names and client names need TLS,
-     * so plain URLs count only for a keyspace with a port and without client names. A URL gets the
-     * keyspace's own port if it has one, and otherwise its first server name, if any, as the host.
+     * Returns the URLs at which clients reach a keyspace, based on the members' client URLs. If the
+     * keyspace has its own port, that replaces the URL's port. Otherwise, its first server name, if
+     * any, replaces the host.
+     *
+     * <p>Server names and client names need TLS. So URLs without TLS count only for a keyspace with
+     * a port and without client names.
      */
     private static List<String> endpoints(Address address, List<MemberReport.Member> members) {
         Stream<Endpoint> urls =
@@ -158,7 +160,7 @@ record ChangeMessages(Console console, Layout layout) {
                         .map(Endpoint::of)
                         .filter(url -> !url.isUnix())
                         .filter(url ->
-                                url.encrypts(/* hasTls= */ false)
+                                url.usesTls(/* hasTlsSettings= */ false)
                                         || (address.port() != 0
                                                 && address.clientNames().isEmpty()));
         return urls.map(

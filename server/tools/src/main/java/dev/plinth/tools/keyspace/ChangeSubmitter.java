@@ -18,15 +18,15 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Sends a change of a keyspace to the cluster. All members can check the change first, and then one
- * member makes it.
+ * Sends a change of a keyspace to the cluster, and uploads the snapshot file if the change needs
+ * one. All members can check the change first, and then one member makes it.
  *
- * @param maker the report and the endpoint of the member that makes the change
+ * @param coordinator the report and the endpoint of the member that makes the change
  */
 record ChangeSubmitter(
         Invocation invocation,
         MemberConnections connections,
-        MemberConnections.Response<MemberReport> maker) {
+        MemberConnections.Response<MemberReport> coordinator) {
     /**
      * Extra time beyond {@code --command-timeout}. A member needs it to report that the cluster has
      * not committed the change.
@@ -39,30 +39,30 @@ record ChangeSubmitter(
      * the change may shut clients out of the main store.
      */
     void check(ChangeRequest change) throws CallFailure {
-        List<MemberReport.Member> all = maker.document().members();
+        List<MemberReport.Member> members = coordinator.document().members();
         MemberConnections.Survey<Outcome> survey =
                 connections.askAll(
-                        KeyspaceCalls.CHECK, change, Outcome.class, Outcome::member, _ -> all);
+                        KeyspaceCalls.CHECK, change, Outcome.class, Outcome::member, _ -> members);
         if (!survey.refusals().isEmpty()) {
             throw CallFailure.local(survey.refusals().getFirst());
         }
         MainAccess access =
                 survey.responses().values().stream()
                         .map(response -> response.document().access())
-                        .reduce(MainAccess.UNCHANGED, MainAccess::and);
+                        .reduce(MainAccess.UNCHANGED, MainAccess::merge);
         if (!access.shutOut().isEmpty()) {
             if (!change.force()) {
-                throw CallFailure.local(access.complaint());
+                throw CallFailure.local(access.refusalText());
             }
-            // A creation from a snapshot is checked a second time, with the snapshot as its
-            // content.
-            // Here and below, warn only the first time.
+            // A change with a snapshot is checked twice, and has content only the second time. Here
+            // and below, warn only the first time.
             if (change.content() == null) {
                 invocation.warn(
-                        "this shuts these clients out of the main store:\n" + access.clients());
+                        "this shuts these clients out of the main store:\n"
+                                + access.describeShutOutClients());
             }
         }
-        for (MemberReport.Member member : all) {
+        for (MemberReport.Member member : members) {
             String failure = survey.failures().get(member.id());
             // A member without client URLs has never started, so it has no clients.
             if (failure == null || member.clientUrls().isEmpty()) {
@@ -84,10 +84,10 @@ record ChangeSubmitter(
     }
 
     /** Asks the chosen member to make the change, and waits for the outcome. */
-    Outcome make(ChangeRequest change) throws CallFailure, ToolFailure {
+    Outcome submit(ChangeRequest change) throws CallFailure, ToolFailure {
         try {
             return connections.call(
-                    maker.endpoint(),
+                    coordinator.endpoint(),
                     KeyspaceCalls.CHANGE,
                     change,
                     Outcome.class,
@@ -102,7 +102,7 @@ record ChangeSubmitter(
                     && !reason.equals(KeyspaceCalls.NO_QUORUM)) {
                 throw ToolFailure.error(
                         "lost %s during the change (%s), which may still take effect; see plinth ctl keyspace list"
-                                .formatted(maker.endpoint(), reason));
+                                .formatted(coordinator.endpoint(), reason));
             }
             throw e;
         }
@@ -114,21 +114,21 @@ record ChangeSubmitter(
      *
      * @param revision the revision of the snapshot, for a restore
      */
-    Outcome make(ChangeRequest change, Path snapshot, long revision)
+    Outcome submit(ChangeRequest change, Path snapshot, long revision)
             throws CallFailure, ToolFailure, IOException {
         long bytes = Files.size(snapshot);
-        check(change.with(new ChangeRequest.Content(/* upload= */ "", bytes, revision)));
-        try (SnapshotTransfer transfer =
-                new SnapshotTransfer(invocation, connections, maker.endpoint())) {
+        check(change.withContent(new ChangeRequest.Content(/* upload= */ "", bytes, revision)));
+        try (KeyspaceSnapshotTransfer transfer =
+                new KeyspaceSnapshotTransfer(invocation, connections, coordinator.endpoint())) {
             String uploadId = transfer.upload(snapshot, bytes);
             invocation.console().error("the snapshot is uploaded; waiting for the members");
-            return make(change.with(new ChangeRequest.Content(uploadId, bytes, revision)));
+            return submit(change.withContent(new ChangeRequest.Content(uploadId, bytes, revision)));
         }
     }
 
     /** Returns the time at which to stop waiting for a change. */
     static Deadline deadline(ParsedFlags flags) {
-        return flags.command().takes("timeout")
+        return flags.command().hasFlag("timeout")
                 ? Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS)
                 : MemberRequests.deadline(flags, EXTRA_WAIT_MILLIS);
     }

@@ -17,9 +17,10 @@ import java.util.List;
  */
 record FollowUpWarnings(Invocation invocation, MemberConnections connections) {
     /**
-     * Warns if another keyspace has had the same name, because its clients must be restarted. A
-     * client resumes its watch at the revision that it had reached, whichever store responds. It
-     * then gets no error, and no events until the new store has reached that revision too.
+     * Warns if an earlier keyspace had the same name, because the earlier one's clients must be
+     * restarted. A client resumes its watch at the revision that it had reached, whichever store
+     * responds. It then gets no error, and no events until the new store has reached that revision
+     * too.
      *
      * @param before a report from before the change, which lists only the keyspaces with this name,
      *     including deleted ones
@@ -47,7 +48,8 @@ record FollowUpWarnings(Invocation invocation, MemberConnections connections) {
             return;
         }
         try {
-            MemberConnections.Survey<MemberReport> survey = connections.reports(replicasRequest());
+            MemberConnections.Survey<MemberReport> survey =
+                    connections.collectReports(replicasRequest());
             for (MemberReport.Member member : survey.members()) {
                 var response = survey.responses().get(member.id());
                 if (response != null) {
@@ -93,7 +95,7 @@ record FollowUpWarnings(Invocation invocation, MemberConnections connections) {
     }
 
     private MemberReport.Request replicasRequest() {
-        return new MemberReport.Request(invocation.name(), Detail.REPLICAS);
+        return new MemberReport.Request(invocation.keyspaceName(), Detail.REPLICAS);
     }
 
     private static List<ReplicaReport> runningReplicas(

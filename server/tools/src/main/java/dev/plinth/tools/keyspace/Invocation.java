@@ -7,8 +7,8 @@ import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
-import dev.plinth.tools.diagnostics.Layout;
 import dev.plinth.tools.diagnostics.MemberRequests;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import dev.plinth.tools.text.InputLines;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,10 +17,11 @@ import java.util.stream.Collectors;
 
 /**
  * One run of {@code plinth ctl keyspace}: its flags, console, client settings and environment.
- * {@link #run} passes this record on to the class of the subcommand.
+ * {@link #run} passes this record on to the class of the subcommand. That class also uses it to
+ * print warnings, and to ask the user for confirmation.
  *
  * @param directory the directory against which relative paths are resolved
- * @param name the keyspace that the command is about; empty if there is none
+ * @param keyspaceName the keyspace that the command is about; empty if there is none
  */
 public record Invocation(
         ParsedFlags flags,
@@ -28,7 +29,7 @@ public record Invocation(
         ClientSettings settings,
         Map<String, String> environment,
         Path directory,
-        String name) {
+        String keyspaceName) {
 
     /**
      * Creates the invocation of a command whose first argument, if it has one, names a keyspace.
@@ -47,22 +48,22 @@ public record Invocation(
                 directory,
                 flags.arguments().isEmpty()
                         ? ""
-                        : MemberRequests.keyspaceName(flags.arguments().getFirst()));
+                        : MemberRequests.normalizeKeyspaceName(flags.arguments().getFirst()));
     }
 
     /** Runs the subcommand that the flags belong to. */
     public void run() throws ToolFailure, CommandFailure {
-        Layout layout = Layout.of(flags);
-        if (!flags.arguments().isEmpty() && name().isEmpty()) {
+        ResultFormat layout = ResultFormat.of(flags);
+        if (!flags.arguments().isEmpty() && keyspaceName().isEmpty()) {
             throw new CommandFailure("the name of the keyspace is empty");
         }
-        try (MemberConnections members = new MemberConnections(flags, settings)) {
+        try (MemberConnections connections = new MemberConnections(flags, settings)) {
             ChangeCommands changes =
-                    new ChangeCommands(this, members, new ChangeMessages(console, layout));
+                    new ChangeCommands(this, connections, new ChangeMessages(console, layout));
             switch (flags.command().name()) {
-                case "list" -> new Overview(this, members, layout).list();
-                case "status" -> new Overview(this, members, layout).status();
-                case "snapshot" -> new SnapshotSaver(this, members, layout).save();
+                case "list" -> new Overview(this, connections, layout).list();
+                case "status" -> new Overview(this, connections, layout).status();
+                case "snapshot" -> new SnapshotSaver(this, connections, layout).save();
                 case "create" -> changes.create();
                 case "update" -> changes.update();
                 case "delete" -> changes.delete();
@@ -72,15 +73,15 @@ public record Invocation(
                 default -> changes.restore();
             }
         } catch (CallFailure | RefusedException | IOException e) {
-            throw ToolFailure.error(safeLines(String.valueOf(e.getMessage())));
+            throw ToolFailure.error(escapeLines(String.valueOf(e.getMessage())));
         }
     }
 
     /**
      * Escapes unprintable characters, but keeps the line breaks that a member's message may have.
      */
-    private static String safeLines(String text) {
-        return text.lines().map(Layout::safe).collect(Collectors.joining("\n"));
+    private static String escapeLines(String text) {
+        return text.lines().map(ResultFormat::escape).collect(Collectors.joining("\n"));
     }
 
     /** Returns a copy for another keyspace, for commands that work through all of them. */
@@ -89,7 +90,7 @@ public record Invocation(
     }
 
     void warn(String text) {
-        console.error("Warning: " + safeLines(text));
+        console.error("Warning: " + escapeLines(text));
     }
 
     /**
@@ -104,13 +105,13 @@ public record Invocation(
             if (answer == null) {
                 console.error("");
                 throw ToolFailure.error(
-                        "nothing was changed; in a script, give --confirm " + name());
+                        "nothing was changed; in a script, give --confirm " + keyspaceName());
             }
         }
-        if (!MemberRequests.keyspaceName(answer).equals(name())) {
+        if (!MemberRequests.normalizeKeyspaceName(answer).equals(keyspaceName())) {
             throw ToolFailure.error(
                     "nothing was changed, because \"%s\" is not %s"
-                            .formatted(Layout.safe(answer), name()));
+                            .formatted(ResultFormat.escape(answer), keyspaceName()));
         }
     }
 }

@@ -13,9 +13,9 @@ import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.diagnostics.BackupControl;
-import dev.plinth.tools.diagnostics.BackupControl.OfKeyspace;
-import dev.plinth.tools.diagnostics.Layout;
+import dev.plinth.tools.diagnostics.BackupControl.KeyspaceBackup;
 import dev.plinth.tools.diagnostics.MemberRequests;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.util.ArrayList;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * leader of each keyspace, because that member makes the keyspace's backup.
  */
 public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
-        implements BackupControl.Keyspaces {
+        implements BackupControl.KeyspaceBackupClient {
     private static final int CALLS_AT_ONCE = 32;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
@@ -44,7 +44,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
      * @param endpoint the endpoint of the member that leads the keyspace; null if none was found
      * @param problemIfAbsent the problem to report if the endpoint is null
      */
-    private record Leader(
+    private record KeyspaceLeader(
             KeyspaceEntry keyspace, @Nullable String endpoint, String problemIfAbsent) {
         String name() {
             return keyspace.name();
@@ -62,58 +62,63 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     }
 
     /** What the latest poll of one keyspace's leader has shown. */
-    private record Step(OfKeyspace result, Stage stage) {
-        static Step failed(Leader leader, String problem, Stage stage) {
-            return new Step(
-                    new OfKeyspace(leader.name(), /* status= */ null, List.of(problem)), stage);
+    private record PollOutcome(KeyspaceBackup result, Stage stage) {
+        static PollOutcome failed(KeyspaceLeader leader, String problem, Stage stage) {
+            return new PollOutcome(
+                    new KeyspaceBackup(leader.name(), /* status= */ null, List.of(problem)), stage);
         }
     }
 
     @Override
-    public List<OfKeyspace> status() throws CallFailure {
+    public List<KeyspaceBackup> status() throws CallFailure {
         try (MemberConnections connections = new MemberConnections(flags, settings)) {
             return inBatches(
-                    leaders(connections), leader -> askStatus(connections, leader).result());
+                    findLeaders(connections), leader -> askStatus(connections, leader).result());
         }
     }
 
     @Override
-    public List<OfKeyspace> now(boolean isFull, Deadline end, Consumer<String> waiting)
-            throws CallFailure {
-        Map<String, Step> latestSteps = new TreeMap<>();
-        Map<Leader, Long> awaitedIndexes = new ConcurrentHashMap<>();
+    public List<KeyspaceBackup> backUpNow(
+            boolean isFull, Deadline deadline, Consumer<String> onWaitReason) throws CallFailure {
+        Map<String, PollOutcome> latestOutcomes = new TreeMap<>();
+        Map<KeyspaceLeader, Long> awaitedIndexes = new ConcurrentHashMap<>();
         try (MemberConnections connections = new MemberConnections(flags, settings)) {
-            List<Leader> pending = leaders(connections);
+            List<KeyspaceLeader> pending = findLeaders(connections);
             while (true) {
-                List<Step> round =
+                List<PollOutcome> round =
                         inBatches(
                                 pending,
                                 leader ->
                                         advanceBackup(connections, leader, isFull, awaitedIndexes));
-                round.forEach(step -> latestSteps.put(step.result().name(), step));
-                if (round.stream().anyMatch(step -> step.stage() == Stage.LOST)
-                        && !end.isExpired()) {
-                    pending = leaders(connections);
-                    // A keyspace that was deleted meanwhile needs no backup, and a new one has no
-                    // writes from before this command.
-                    latestSteps.keySet().retainAll(pending.stream().map(Leader::name).toList());
+                round.forEach(outcome -> latestOutcomes.put(outcome.result().name(), outcome));
+                if (round.stream().anyMatch(outcome -> outcome.stage() == Stage.LOST)
+                        && !deadline.isExpired()) {
+                    pending = findLeaders(connections);
+                    // Forget the keyspaces that were deleted meanwhile. The filter below drops
+                    // those that were created meanwhile: they have no writes from before this
+                    // command.
+                    latestOutcomes
+                            .keySet()
+                            .retainAll(pending.stream().map(KeyspaceLeader::name).toList());
                 }
                 pending =
                         pending.stream()
-                                .filter(leader -> isPending(latestSteps.get(leader.name())))
+                                .filter(leader -> isPending(latestOutcomes.get(leader.name())))
                                 .toList();
                 if (pending.isEmpty()
-                        || end.isExpired()
+                        || deadline.isExpired()
                         || Thread.currentThread().isInterrupted()) {
-                    return latestSteps.values().stream().map(KeyspaceBackups::finalResult).toList();
+                    return latestOutcomes.values().stream()
+                            .map(KeyspaceBackups::finalResult)
+                            .toList();
                 }
                 // Report only the first problem of this round as the reason for waiting.
                 round.stream()
-                        .map(Step::result)
+                        .map(PollOutcome::result)
                         .filter(each -> !each.problems().isEmpty())
                         .limit(1)
                         .forEach(each ->
-                                waiting.accept(
+                                onWaitReason.accept(
                                         "keyspace "
                                                 + each.name()
                                                 + ": "
@@ -123,15 +128,15 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
         }
     }
 
-    private static boolean isPending(@Nullable Step step) {
-        return step != null && step.stage() != Stage.ENDED;
+    private static boolean isPending(@Nullable PollOutcome outcome) {
+        return outcome != null && outcome.stage() != Stage.ENDED;
     }
 
-    private static OfKeyspace finalResult(Step step) {
-        OfKeyspace result = step.result();
-        return step.stage() == Stage.ENDED || !result.problems().isEmpty()
+    private static KeyspaceBackup finalResult(PollOutcome outcome) {
+        KeyspaceBackup result = outcome.result();
+        return outcome.stage() == Stage.ENDED || !result.problems().isEmpty()
                 ? result
-                : new OfKeyspace(
+                : new KeyspaceBackup(
                         result.name(),
                         result.status(),
                         List.of("it has not finished within --timeout"));
@@ -143,16 +148,16 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
      * @param awaitedIndexes for each leader that was asked, the log index that its backup has to
      *     reach; 0 if it has to be asked again. This method updates the map
      */
-    private static Step advanceBackup(
+    private static PollOutcome advanceBackup(
             MemberConnections connections,
-            Leader leader,
+            KeyspaceLeader leader,
             boolean isFull,
-            Map<Leader, Long> awaitedIndexes) {
+            Map<KeyspaceLeader, Long> awaitedIndexes) {
         String endpoint = leader.endpoint();
-        long index = awaitedIndexes.getOrDefault(leader, 0L);
-        if (endpoint != null && index == 0) {
+        long awaitedIndex = awaitedIndexes.getOrDefault(leader, 0L);
+        if (endpoint != null && awaitedIndex == 0) {
             try {
-                index =
+                awaitedIndex =
                         ask(
                                         connections,
                                         endpoint,
@@ -161,29 +166,33 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                                         new BackupReport.Request(isFull))
                                 .awaitedIndex();
             } catch (CallFailure e) {
-                return Step.failed(leader, e.text(), Stage.LOST);
+                return PollOutcome.failed(leader, e.text(), Stage.LOST);
             }
         }
-        Step step = askStatus(connections, leader);
-        BackupStatus status = step.result().status();
+        PollOutcome outcome = askStatus(connections, leader);
+        BackupStatus status = outcome.result().status();
         // Without a status, the leader may have changed or restarted, and so have lost the request.
         // Ask again in the next round.
-        awaitedIndexes.put(leader, status == null ? 0 : index);
-        if (status == null || index == 0) {
-            return step;
+        awaitedIndexes.put(leader, status == null ? 0 : awaitedIndex);
+        if (status == null || awaitedIndex == 0) {
+            return outcome;
         }
-        if (status.checkedIndex() >= index && (!isFull || status.copyIndex() >= index)) {
-            return new Step(new OfKeyspace(leader.name(), status, List.of()), Stage.ENDED);
+        if (status.checkedIndex() >= awaitedIndex
+                && (!isFull || status.copyIndex() >= awaitedIndex)) {
+            return new PollOutcome(
+                    new KeyspaceBackup(leader.name(), status, List.of()), Stage.ENDED);
         }
-        return new Step(new OfKeyspace(leader.name(), status, status.problems()), Stage.WAITING);
+        return new PollOutcome(
+                new KeyspaceBackup(leader.name(), status, status.problems()), Stage.WAITING);
     }
 
     /** Asks a leader for the status of its backup. */
-    private static Step askStatus(MemberConnections connections, Leader leader) {
+    private static PollOutcome askStatus(MemberConnections connections, KeyspaceLeader leader) {
         String endpoint = leader.endpoint();
         if (endpoint == null) {
-            // A missing keyspace was not restored with the main store, so no leader will appear.
-            return Step.failed(
+            // If the keyspace is marked as missing, the main store was restored without it, so no
+            // leader will appear.
+            return PollOutcome.failed(
                     leader,
                     leader.problemIfAbsent(),
                     leader.keyspace().isMissing() ? Stage.ENDED : Stage.LOST);
@@ -194,38 +203,38 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                     ask(connections, endpoint, leader, InsightCalls.BACKUP_STATUS, Map.of())
                             .status();
         } catch (CallFailure e) {
-            return Step.failed(leader, e.text(), Stage.LOST);
+            return PollOutcome.failed(leader, e.text(), Stage.LOST);
         }
         if (status == null) {
-            return Step.failed(
+            return PollOutcome.failed(
                     leader,
                     "its leader at " + endpoint + " runs without --backup-url",
                     Stage.ENDED);
         }
         if (!status.isInCharge()) {
-            return Step.failed(leader, "its leader has just changed; try again", Stage.LOST);
+            return PollOutcome.failed(leader, "its leader has just changed; try again", Stage.LOST);
         }
         List<String> problems = new ArrayList<>(status.problems());
         if (status.revision() == 0) {
             problems.addFirst("nothing can be restored");
         }
-        return new Step(new OfKeyspace(leader.name(), status, problems), Stage.WAITING);
+        return new PollOutcome(new KeyspaceBackup(leader.name(), status, problems), Stage.WAITING);
     }
 
     private static BackupReport ask(
             MemberConnections connections,
             String endpoint,
-            Leader leader,
+            KeyspaceLeader leader,
             MethodDescriptor<?, ?> method,
             Object request)
             throws CallFailure {
         return connections.call(
                 endpoint,
                 KeyspaceCalls.FORWARD,
-                new KeyspaceCalls.Forwarded(
+                new KeyspaceCalls.ForwardRequest(
                         leader.name(),
                         String.valueOf(method.getBareMethodName()),
-                        Layout.json(request)),
+                        ResultFormat.json(request)),
                 BackupReport.class);
     }
 
@@ -233,9 +242,10 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
      * Finds the leader of each active keyspace. A keyspace that is still being created is left out,
      * because it has had no writes.
      */
-    private static List<Leader> leaders(MemberConnections connections) throws CallFailure {
+    private static List<KeyspaceLeader> findLeaders(MemberConnections connections)
+            throws CallFailure {
         MemberConnections.Survey<MemberReport> survey =
-                connections.reports(
+                connections.collectReports(
                         new MemberReport.Request(/* keyspace= */ "", MemberReport.Detail.REPLICAS));
         Map<String, String> endpoints = new HashMap<>();
         Map<String, String> unreachableLeaders = new HashMap<>();
@@ -250,7 +260,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 }
             }
         }
-        return MemberConnections.preferConfirmed(
+        return MemberConnections.bestReport(
                         survey.responses().values().stream()
                                 .map(MemberConnections.Response::document)
                                 .toList())
@@ -258,7 +268,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 .stream()
                 .filter(entry -> entry.state() == Keyspace.State.ACTIVE)
                 .map(entry ->
-                        new Leader(
+                        new KeyspaceLeader(
                                 entry,
                                 endpoints.get(entry.id()),
                                 entry.isMissing()
@@ -268,7 +278,8 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 .toList();
     }
 
-    private static <R> List<R> inBatches(List<Leader> leaders, Function<Leader, R> task) {
+    private static <R> List<R> inBatches(
+            List<KeyspaceLeader> leaders, Function<KeyspaceLeader, R> task) {
         List<R> results = new ArrayList<>();
         for (int from = 0; from < leaders.size(); from += CALLS_AT_ONCE) {
             results.addAll(

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param problems the reasons why the keyspace is not healthy
  */
 record KeyspaceStatus(
-        KeyspaceEntry keyspace, Health health, List<String> problems, List<OnMember> members) {
+        KeyspaceEntry keyspace, Health health, List<String> problems, List<MemberReplica> members) {
     enum Health {
         /** Each member has just completed a linearizable read, and nothing is wrong. */
         HEALTHY,
@@ -38,23 +38,23 @@ record KeyspaceStatus(
      *
      * @param replica null if the member has not reported one
      */
-    record OnMember(String id, String name, @Nullable ReplicaReport replica) {}
+    record MemberReplica(String id, String name, @Nullable ReplicaReport replica) {}
 
     /**
      * Combines the members' reports.
      *
-     * @param reported the keyspace's replicas, by the members' IDs
+     * @param replicasByMember the keyspace's replicas, by the members' IDs
      */
     static KeyspaceStatus of(
             KeyspaceEntry keyspace,
             MemberConnections.Survey<?> survey,
-            Map<String, ReplicaReport> reported) {
+            Map<String, ReplicaReport> replicasByMember) {
         Set<String> problems = new LinkedHashSet<>();
-        List<OnMember> members = new ArrayList<>();
+        List<MemberReplica> members = new ArrayList<>();
         for (MemberReport.Member member : survey.members()) {
             String name = MemberConnections.name(member);
-            ReplicaReport replica = reported.get(member.id());
-            members.add(new OnMember(member.id(), name, replica));
+            ReplicaReport replica = replicasByMember.get(member.id());
+            members.add(new MemberReplica(member.id(), name, replica));
             String failure = survey.failures().get(member.id());
             if (replica == null) {
                 problems.add(
@@ -73,7 +73,8 @@ record KeyspaceStatus(
                         ? Health.MISSING
                         : keyspace.state() == Keyspace.State.CREATING
                                 ? Health.CREATING
-                                : reported.values().stream().noneMatch(ReplicaReport::isProved)
+                                : replicasByMember.values().stream()
+                                                .noneMatch(ReplicaReport::isProved)
                                         ? Health.UNAVAILABLE
                                         : problems.isEmpty() ? Health.HEALTHY : Health.DEGRADED;
         return new KeyspaceStatus(keyspace, health, List.copyOf(problems), members);
@@ -95,6 +96,6 @@ record KeyspaceStatus(
     }
 
     Stream<ReplicaReport> replicas() {
-        return members.stream().map(OnMember::replica).filter(Objects::nonNull);
+        return members.stream().map(MemberReplica::replica).filter(Objects::nonNull);
     }
 }

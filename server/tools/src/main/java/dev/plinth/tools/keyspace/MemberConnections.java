@@ -23,7 +23,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of one command to the members, for the calls that manage keyspaces. There is a
- * separate client for each endpoint, so that the command decides which member gets a call.
+ * separate client for each endpoint, so that the command decides which member gets a call. This
+ * class also sends a request to all members, and collects their responses and failures in a {@link
+ * Survey}.
  */
 final class MemberConnections implements AutoCloseable {
     /** A member's response, and the endpoint that it came from. */
@@ -63,9 +65,9 @@ final class MemberConnections implements AutoCloseable {
         return settings.endpoints().stream()
                 .map(Endpoint::of)
                 .map(endpoint ->
-                        endpoint.encrypts(settings.tls() != null)
-                                        && CertificateNames.address(endpoint.host()) == null
-                                ? Input.serverName(endpoint.host())
+                        endpoint.usesTls(settings.tls() != null)
+                                        && CertificateNames.parseAddress(endpoint.host()) == null
+                                ? KeyspaceFlagReader.normalizeServerName(endpoint.host())
                                 : "")
                 .distinct()
                 .toList();
@@ -88,7 +90,8 @@ final class MemberConnections implements AutoCloseable {
             Class<T> type,
             Deadline deadline)
             throws CallFailure {
-        return MemberRequests.askKeyspaces(client(endpoint), method, request, deadline, type);
+        return MemberRequests.callKeyspaceService(
+                client(endpoint), method, request, deadline, type);
     }
 
     EtcdClient client(String endpoint) throws CallFailure {
@@ -101,9 +104,10 @@ final class MemberConnections implements AutoCloseable {
     }
 
     /**
-     * Asks the endpoints in order, and returns the report of the first voter whose catalog (its
-     * list of keyspaces) a quorum has confirmed. Without such a voter, it returns another report,
-     * preferably a confirmed one. Throws if no endpoint responds.
+     * Asks the endpoints in order, and returns the first current report from a voter. A report is
+     * current if a quorum has confirmed its catalog, the list of keyspaces. If no voter has a
+     * current report, this returns another report, preferably a current one. Throws if no endpoint
+     * responds.
      */
     Response<MemberReport> preferredReport(MemberReport.Request request) throws CallFailure {
         Response<MemberReport> best = null;
@@ -132,17 +136,17 @@ final class MemberConnections implements AutoCloseable {
     }
 
     /** Asks all members for their reports. Throws if no endpoint responds. */
-    Survey<MemberReport> reports(MemberReport.Request request) throws CallFailure {
+    Survey<MemberReport> collectReports(MemberReport.Request request) throws CallFailure {
         return askAll(
                 KeyspaceCalls.REPORT,
                 request,
                 MemberReport.class,
                 MemberReport::member,
-                reports -> preferConfirmed(reports).members());
+                reports -> bestReport(reports).members());
     }
 
     /** Returns a report whose catalog a quorum has confirmed, or else the first one. */
-    static MemberReport preferConfirmed(List<MemberReport> reports) {
+    static MemberReport bestReport(List<MemberReport> reports) {
         return reports.stream()
                 .filter(MemberReport::isCurrent)
                 .findFirst()
@@ -167,11 +171,11 @@ final class MemberConnections implements AutoCloseable {
         Map<String, Attempt<T>> attempts = new LinkedHashMap<>();
         Map<String, Response<T>> responses = new LinkedHashMap<>();
         List<MemberReport.Member> members = List.of();
-        List<String> round = settings.endpoints();
-        while (!round.isEmpty()) {
+        List<String> endpointsToAsk = settings.endpoints();
+        while (!endpointsToAsk.isEmpty()) {
             for (Attempt<T> attempt :
                     MemberRequests.inParallel(
-                            round.stream().distinct().toList(),
+                            endpointsToAsk.stream().distinct().toList(),
                             endpoint -> attempt(endpoint, method, request, type))) {
                 attempts.put(attempt.endpoint(), attempt);
                 T document = attempt.document();
@@ -189,7 +193,7 @@ final class MemberConnections implements AutoCloseable {
                                 responses.values().stream().map(Response::document).toList());
             }
             // The next round tries one more URL of each member that has not responded.
-            round =
+            endpointsToAsk =
                     members.stream()
                             .filter(member -> !responses.containsKey(member.id()))
                             .flatMap(member ->
@@ -198,7 +202,7 @@ final class MemberConnections implements AutoCloseable {
                                             .limit(1))
                             .toList();
         }
-        return survey(members, responses, attempts);
+        return toSurvey(members, responses, attempts);
     }
 
     private <T> Attempt<T> attempt(
@@ -223,7 +227,7 @@ final class MemberConnections implements AutoCloseable {
                 .orElse(null);
     }
 
-    private <T> Survey<T> survey(
+    private <T> Survey<T> toSurvey(
             List<MemberReport.Member> members,
             Map<String, Response<T>> responses,
             Map<String, Attempt<T>> attempts)
@@ -232,8 +236,8 @@ final class MemberConnections implements AutoCloseable {
         CallFailure failureToThrow = null;
         for (Attempt<T> attempt : attempts.values()) {
             CallFailure failure = attempt.failure();
-            // A member refuses a request with UNKNOWN. That says more than any other failure, so it
-            // is preferred.
+            // The status UNKNOWN means that a member has refused the request. A refusal tells the
+            // user more than any other failure, so throw it if there is one.
             if (failure != null && failure.status().getCode() == Status.Code.UNKNOWN) {
                 refusals.add(attempt.endpoint() + ": " + failure.text());
                 failureToThrow = failure;

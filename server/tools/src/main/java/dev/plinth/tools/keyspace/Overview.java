@@ -4,7 +4,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
-import dev.plinth.keyspaces.admin.Lookup;
+import dev.plinth.keyspaces.admin.KeyspaceLookup;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.MemberReport.Detail;
 import dev.plinth.keyspaces.admin.ReplicaReport;
@@ -14,7 +14,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.diagnostics.Layout;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import dev.plinth.tools.print.Table;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * Runs {@code plinth ctl keyspace list}, which prints the keyspaces with their settings, and {@code
  * keyspace status}, which asks all members how the keyspaces are doing.
  */
-record Overview(Invocation invocation, MemberConnections connections, Layout layout) {
+record Overview(Invocation invocation, MemberConnections connections, ResultFormat layout) {
     private static final String NONE = "-";
     private static final int NAMES_PER_PROBLEM_MAX = 5;
 
@@ -52,11 +52,11 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
                 report.keyspaces().stream()
                         .filter(entry -> !entry.isDeleted() || invocation.flags().isOn("deleted"))
                         .toList();
-        if (layout == Layout.JSON) {
+        if (layout == ResultFormat.JSON) {
             invocation
                     .console()
                     .println(
-                            Layout.json(
+                            ResultFormat.json(
                                     new Listing(
                                             shown.stream().map(Overview::json).toList(),
                                             report.main(),
@@ -71,16 +71,18 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
             String state =
                     entry.isDeleted()
                             ? "deleted, kept until " + entry.keptUntil()
-                            : entry.isMissing() ? Keyspace.MISSING : word(entry.state());
+                            : entry.isMissing() ? Keyspace.MISSING : lowerCaseName(entry.state());
             rows.add(
                     row(
                             entry.name(),
                             entry.id(),
                             entry.address(),
-                            size(entry.quotaBytes()),
+                            sizeText(entry.quotaBytes()),
                             state));
         }
-        draw(List.of("NAME", "ID", "PORT", "SERVER NAMES", "CLIENT NAMES", "QUOTA", "STATE"), rows);
+        printTable(
+                List.of("NAME", "ID", "PORT", "SERVER NAMES", "CLIENT NAMES", "QUOTA", "STATE"),
+                rows);
         MemberReport.Access access = report.access();
         if (access != null
                 && !access.mainAdmitsOnlyListed()
@@ -96,7 +98,7 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
      * state MISSING, so that a script which waits for ACTIVE does not take it for usable.
      */
     private static JsonObject json(KeyspaceEntry entry) {
-        JsonObject json = JsonParser.parseString(Layout.json(entry)).getAsJsonObject();
+        JsonObject json = JsonParser.parseString(ResultFormat.json(entry)).getAsJsonObject();
         json.remove("isMissing");
         if (entry.isMissing()) {
             json.addProperty("state", Keyspace.MISSING.toUpperCase(Locale.ROOT));
@@ -124,23 +126,23 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
     }
 
     void status() throws CallFailure, RefusedException, ToolFailure {
-        String name = invocation.name();
+        String name = invocation.keyspaceName();
         if (name.equals(Catalog.MAIN)) {
             throw ToolFailure.error("for the main store, see plinth ctl doctor or endpoint status");
         }
-        // With PROOF, each replica first tries a linearizable read. An empty name means all
-        // keyspaces.
+        // Detail.PROOF makes each replica try a linearizable read before it reports. An empty name
+        // means all keyspaces.
         MemberConnections.Survey<MemberReport> survey =
-                connections.reports(new MemberReport.Request(name, Detail.PROOF));
+                connections.collectReports(new MemberReport.Request(name, Detail.PROOF));
         MemberReport best =
-                MemberConnections.preferConfirmed(
+                MemberConnections.bestReport(
                         survey.responses().values().stream()
                                 .map(MemberConnections.Response::document)
                                 .toList());
         warnIfStale(best);
         if (!name.isEmpty()) {
             // This throws if the keyspace does not exist, or is deleted.
-            var _ = Lookup.live(best.keyspaces(), name, /* id= */ "");
+            var _ = KeyspaceLookup.findLive(best.keyspaces(), name, /* id= */ "");
         }
         Map<String, Map<String, ReplicaReport>> byKeyspace = new HashMap<>();
         survey.responses()
@@ -151,7 +153,7 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
                                 .put(member, replica);
                     }
                 });
-        List<KeyspaceStatus> all =
+        List<KeyspaceStatus> statuses =
                 best.keyspaces().stream()
                         .filter(entry -> !entry.isDeleted())
                         .map(entry ->
@@ -160,31 +162,33 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
                                         survey,
                                         byKeyspace.getOrDefault(entry.id(), Map.of())))
                         .toList();
-        if (layout == Layout.JSON) {
-            invocation.console().println(Layout.json(new Statuses(all)));
+        if (layout == ResultFormat.JSON) {
+            invocation.console().println(ResultFormat.json(new Statuses(statuses)));
         } else if (name.isEmpty()) {
-            printSummary(all);
+            printSummary(statuses);
         } else {
-            all.forEach(this::printDetails);
+            statuses.forEach(this::printDetails);
         }
-        if (all.stream().anyMatch(status -> status.health() != KeyspaceStatus.Health.HEALTHY)) {
+        if (statuses.stream()
+                .anyMatch(status -> status.health() != KeyspaceStatus.Health.HEALTHY)) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
     }
 
-    private void printSummary(List<KeyspaceStatus> all) {
-        draw(
+    private void printSummary(List<KeyspaceStatus> statuses) {
+        printTable(
                 List.of("NAME", "HEALTH", "LEADER", "REVISION", "SIZE", "QUOTA"),
-                all.stream().map(Overview::summary).toList());
+                statuses.stream().map(Overview::summaryRow).toList());
         // Group the keyspaces by problem, so that a member that is down gets only one line.
-        Map<String, List<String>> affected = new LinkedHashMap<>();
-        for (KeyspaceStatus status : all) {
+        Map<String, List<String>> keyspacesByProblem = new LinkedHashMap<>();
+        for (KeyspaceStatus status : statuses) {
             for (String problem : status.problems()) {
-                affected.computeIfAbsent(problem, _ -> new ArrayList<>())
+                keyspacesByProblem
+                        .computeIfAbsent(problem, _ -> new ArrayList<>())
                         .add(status.keyspace().name());
             }
         }
-        affected.forEach((problem, names) ->
+        keyspacesByProblem.forEach((problem, names) ->
                 println(
                         (names.size() > NAMES_PER_PROBLEM_MAX
                                         ? names.size() + " keyspaces"
@@ -193,58 +197,59 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
                                 + problem));
     }
 
-    private static List<String> summary(KeyspaceStatus status) {
+    private static List<String> summaryRow(KeyspaceStatus status) {
         boolean isRunning = status.replicas().anyMatch(ReplicaReport::isRunning);
         return List.of(
                 status.keyspace().name(),
-                word(status.health()),
+                lowerCaseName(status.health()),
                 joined(
                         status.members().stream()
-                                .filter(on ->
-                                        on.replica() != null
-                                                && on.replica().role() == ReplicaReport.Role.LEADER)
-                                .map(KeyspaceStatus.OnMember::name)
+                                .filter(member ->
+                                        member.replica() != null
+                                                && member.replica().role()
+                                                        == ReplicaReport.Role.LEADER)
+                                .map(KeyspaceStatus.MemberReplica::name)
                                 .toList()),
                 isRunning ? String.valueOf(highest(status, ReplicaReport::revision)) : NONE,
-                isRunning ? size(highest(status, ReplicaReport::sizeBytes)) : NONE,
-                size(status.keyspace().quotaBytes()));
+                isRunning ? sizeText(highest(status, ReplicaReport::sizeBytes)) : NONE,
+                sizeText(status.keyspace().quotaBytes()));
     }
 
-    private static long highest(KeyspaceStatus status, ToLongFunction<ReplicaReport> figure) {
-        return status.replicas().mapToLong(figure).max().orElse(0);
+    private static long highest(KeyspaceStatus status, ToLongFunction<ReplicaReport> metric) {
+        return status.replicas().mapToLong(metric).max().orElse(0);
     }
 
     private void printDetails(KeyspaceStatus status) {
         KeyspaceEntry entry = status.keyspace();
         println(
                 "Keyspace %s (%s) is %s."
-                        .formatted(entry.name(), entry.id(), word(status.health())));
-        draw(
+                        .formatted(entry.name(), entry.id(), lowerCaseName(status.health())));
+        printTable(
                 List.of("MEMBER", "REPLICA", "ROLE", "REVISION", "SIZE", "QUOTA", "ALARMS"),
-                status.members().stream().map(Overview::details).toList());
+                status.members().stream().map(Overview::memberRow).toList());
         status.problems().forEach(this::println);
     }
 
-    private static List<String> details(KeyspaceStatus.OnMember member) {
+    private static List<String> memberRow(KeyspaceStatus.MemberReplica member) {
         ReplicaReport replica = member.replica();
         if (replica == null || !replica.isRunning()) {
-            String role = replica == null ? "unknown" : word(replica.role());
+            String role = replica == null ? "unknown" : lowerCaseName(replica.role());
             return List.of(member.name(), NONE, role, NONE, NONE, NONE, NONE);
         }
         return List.of(
                 member.name(),
                 replica.id(),
-                word(replica.role()),
+                lowerCaseName(replica.role()),
                 String.valueOf(replica.revision()),
-                size(replica.sizeBytes()),
-                size(replica.quotaBytes()),
+                sizeText(replica.sizeBytes()),
+                sizeText(replica.quotaBytes()),
                 joined(replica.alarms()));
     }
 
-    private void draw(List<String> headers, List<List<String>> cells) {
+    private void printTable(List<String> headers, List<List<String>> cells) {
         List<List<String>> rows =
-                cells.stream().map(row -> row.stream().map(Layout::safe).toList()).toList();
-        if (layout == Layout.TABLE) {
+                cells.stream().map(row -> row.stream().map(ResultFormat::escape).toList()).toList();
+        if (layout == ResultFormat.TABLE) {
             invocation.console().print(Table.draw(headers, rows));
             return;
         }
@@ -266,14 +271,14 @@ record Overview(Invocation invocation, MemberConnections connections, Layout lay
     }
 
     private void println(String text) {
-        invocation.console().println(Layout.safe(text));
+        invocation.console().println(ResultFormat.escape(text));
     }
 
-    private static String word(Enum<?> value) {
+    private static String lowerCaseName(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
-    private static String size(long bytes) {
+    private static String sizeText(long bytes) {
         return bytes <= 0 ? NONE : Amounts.bytes((double) bytes);
     }
 

@@ -1,14 +1,14 @@
 package dev.plinth.tools.keyspace;
 
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.keyspaces.admin.Lookup;
+import dev.plinth.keyspaces.admin.KeyspaceLookup;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.diagnostics.Layout;
+import dev.plinth.tools.diagnostics.ResultFormat;
 import dev.plinth.tools.text.SnapshotFile;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -19,12 +19,12 @@ import java.util.Comparator;
  * Runs {@code plinth ctl keyspace snapshot}, which downloads a snapshot of one keyspace from a
  * member that is up to date.
  */
-record SnapshotSaver(Invocation invocation, MemberConnections connections, Layout layout) {
+record SnapshotSaver(Invocation invocation, MemberConnections connections, ResultFormat layout) {
     /** The JSON output of the command. */
     private record Saved(String keyspace, String file, long bytes) {}
 
     void save() throws CallFailure, RefusedException, IOException, ToolFailure {
-        String name = invocation.name();
+        String name = invocation.keyspaceName();
         if (name.equals(Catalog.MAIN)) {
             throw ToolFailure.error("for the main store, use plinth ctl snapshot save");
         }
@@ -37,16 +37,17 @@ record SnapshotSaver(Invocation invocation, MemberConnections connections, Layou
         invocation
                 .console()
                 .println(
-                        layout == Layout.JSON
-                                ? Layout.json(new Saved(name, file, bytes))
+                        layout == ResultFormat.JSON
+                                ? ResultFormat.json(new Saved(name, file, bytes))
                                 : "Saved keyspace %s at %s (%s)"
                                         .formatted(name, file, Amounts.bytes((double) bytes)));
     }
 
     /** Writes the snapshot to a stream, and returns its size. */
     long writeTo(OutputStream out) throws CallFailure, RefusedException, IOException {
-        try (SnapshotTransfer transfer =
-                new SnapshotTransfer(invocation, connections, chooseEndpoint(invocation.name()))) {
+        try (KeyspaceSnapshotTransfer transfer =
+                new KeyspaceSnapshotTransfer(
+                        invocation, connections, chooseEndpoint(invocation.keyspaceName()))) {
             return transfer.download(out);
         }
     }
@@ -57,15 +58,17 @@ record SnapshotSaver(Invocation invocation, MemberConnections connections, Layou
      * highest revision.
      */
     private String chooseEndpoint(String name) throws CallFailure, RefusedException {
-        // With PROOF, each replica first tries a linearizable read.
+        // With PROOF, each replica first tries a linearizable read, and reports whether that
+        // succeeded.
         MemberReport.Request request = new MemberReport.Request(name, MemberReport.Detail.PROOF);
-        MemberConnections.Response<MemberReport> first = connections.preferredReport(request);
-        String keyspaceId = Lookup.live(first.document().keyspaces(), name, /* id= */ "").id();
-        if (hasCompletedRead(first.document(), keyspaceId)) {
-            return first.endpoint();
+        MemberConnections.Response<MemberReport> preferred = connections.preferredReport(request);
+        String keyspaceId =
+                KeyspaceLookup.findLive(preferred.document().keyspaces(), name, /* id= */ "").id();
+        if (hasCompletedRead(preferred.document(), keyspaceId)) {
+            return preferred.endpoint();
         }
         MemberConnections.Response<MemberReport> best =
-                connections.reports(request).responses().values().stream()
+                connections.collectReports(request).responses().values().stream()
                         .max(
                                 Comparator.comparing(
                                                 (MemberConnections.Response<MemberReport> one) ->
@@ -73,7 +76,7 @@ record SnapshotSaver(Invocation invocation, MemberConnections connections, Layou
                                                                 one.document(), keyspaceId))
                                         .thenComparingLong(
                                                 one -> revision(one.document(), keyspaceId)))
-                        .orElse(first);
+                        .orElse(preferred);
         if (!hasCompletedRead(best.document(), keyspaceId)
                 && revision(best.document(), keyspaceId) > 0) {
             invocation.warn("the keyspace has no quorum, so the snapshot may lack the last writes");

@@ -18,7 +18,7 @@ import java.util.zip.CRC32C;
  * verifies.
  */
 final class StreamedSnapshot
-        implements EtcdClient.Reader<SnapshotResponse, IOException>, AutoCloseable {
+        implements EtcdClient.ResponseConsumer<SnapshotResponse, IOException>, AutoCloseable {
     private final OutputStream out;
     private final WorkProgress progress;
     private final CRC32C crc = new CRC32C();
@@ -39,8 +39,8 @@ final class StreamedSnapshot
     public void read(SnapshotResponse response) throws IOException {
         ByteString blob = response.getBlob();
         if (totalBytes < 0) {
-            // The snapshot ends with a SHA-256, which the remaining bytes do not include. It is
-            // written like the rest.
+            // The snapshot ends with a SHA-256, which getRemainingBytes() does not count. That
+            // checksum goes to the output like the other bytes.
             totalBytes = blob.size() + response.getRemainingBytes() + SnapshotDigest.CHECKSUM_BYTES;
         }
         if (writtenBytes >= totalBytes) {
@@ -64,7 +64,7 @@ final class StreamedSnapshot
      * Returns the size of the snapshot, or throws if its CRC was missing or wrong. Call this after
      * the stream has ended.
      */
-    long checkedBytes() throws IOException {
+    long verifiedSizeBytes() throws IOException {
         if (!isCrcCorrect) {
             throw new IOException(
                     "the snapshot has arrived damaged: its CRC-32C is missing or differs");

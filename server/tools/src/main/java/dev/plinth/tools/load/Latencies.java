@@ -17,36 +17,36 @@ public final class Latencies {
     private static final int SIGNIFICANT_DIGITS = 3;
 
     private final Histogram histogram = new Histogram(SIGNIFICANT_DIGITS);
-    private final SecondSeries seconds = new SecondSeries();
+    private final PerSecondSeries perSecondSeries = new PerSecondSeries();
     private final Map<String, Integer> errors = new TreeMap<>();
     private String firstError = "";
-    private long fastest = Long.MAX_VALUE;
-    private long slowest;
-    private double sum;
+    private long fastestNanos = Long.MAX_VALUE;
+    private long slowestNanos;
+    private double sumNanos;
     private double sumOfSquares;
 
     /** Records a call by its begin and end, in nanoseconds of the same clock. */
     public void record(long beginNanos, long endNanos) {
         long nanos = Math.max(0, endNanos - beginNanos);
         histogram.recordValue(nanos);
-        fastest = Math.min(fastest, nanos);
-        slowest = Math.max(slowest, nanos);
-        sum += nanos;
+        fastestNanos = Math.min(fastestNanos, nanos);
+        slowestNanos = Math.max(slowestNanos, nanos);
+        sumNanos += nanos;
         sumOfSquares += (double) nanos * nanos;
-        seconds.record(beginNanos, nanos);
+        perSecondSeries.record(beginNanos, nanos);
     }
 
     /** Records several events that happened at the same moment and took no time. */
-    public void recordMoments(long nowNanos, int count) {
+    public void recordInstantEvents(long nowNanos, int count) {
         if (count > 0) {
             histogram.recordValueWithCount(0, count);
-            fastest = 0;
-            seconds.recordMoments(nowNanos, count);
+            fastestNanos = 0;
+            perSecondSeries.recordInstantEvents(nowNanos, count);
         }
     }
 
     /** Records a failed call. It counts only as an error, and has no latency. */
-    public void failed(String error) {
+    public void recordFailure(String error) {
         firstError = errors.isEmpty() ? error : firstError;
         errors.merge(error, 1, Integer::sum);
     }
@@ -55,11 +55,11 @@ public final class Latencies {
     public void add(Latencies other) {
         histogram.add(other.histogram);
         firstError = errors.isEmpty() ? other.firstError : firstError;
-        seconds.add(other.seconds);
+        perSecondSeries.add(other.perSecondSeries);
         other.errors.forEach((error, count) -> errors.merge(error, count, Integer::sum));
-        fastest = Math.min(fastest, other.fastest);
-        slowest = Math.max(slowest, other.slowest);
-        sum += other.sum;
+        fastestNanos = Math.min(fastestNanos, other.fastestNanos);
+        slowestNanos = Math.max(slowestNanos, other.slowestNanos);
+        sumNanos += other.sumNanos;
         sumOfSquares += other.sumOfSquares;
     }
 
@@ -69,15 +69,15 @@ public final class Latencies {
     }
 
     public long fastestNanos() {
-        return count() == 0 ? 0 : fastest;
+        return count() == 0 ? 0 : fastestNanos;
     }
 
     public long slowestNanos() {
-        return slowest;
+        return slowestNanos;
     }
 
     public double meanNanos() {
-        return count() == 0 ? 0 : sum / count();
+        return count() == 0 ? 0 : sumNanos / count();
     }
 
     /** Standard deviation of the whole population, not of a sample. */
@@ -101,12 +101,12 @@ public final class Latencies {
     }
 
     /** A percentile in milliseconds; NaN if no call succeeded. */
-    public double millisAt(double percent) {
-        return count() == 0 ? Double.NaN : nanosAt(percent) / 1e6;
+    public double percentileMillis(double percent) {
+        return count() == 0 ? Double.NaN : percentileNanos(percent) / 1e6;
     }
 
-    public SecondSeries seconds() {
-        return seconds;
+    public PerSecondSeries perSecondSeries() {
+        return perSecondSeries;
     }
 
     /**
@@ -115,13 +115,13 @@ public final class Latencies {
      *
      * @param percent above 0, at most 100
      */
-    public long nanosAt(double percent) {
+    public long percentileNanos(double percent) {
         if (count() == 0) {
             return 0;
         }
         // The histogram rounds, perhaps to more than the slowest call took.
         long nanos = histogram.getValueAtPercentile(percent);
-        return Math.clamp(nanos, fastest, slowest);
+        return Math.clamp(nanos, fastestNanos, slowestNanos);
     }
 
     /**
@@ -134,7 +134,7 @@ public final class Latencies {
         for (HistogramIterationValue step : histogram.recordedValues()) {
             seen += step.getCountAddedInThisIterationStep();
             if (seen > index) {
-                return Math.clamp(step.getValueIteratedTo(), fastest, slowest);
+                return Math.clamp(step.getValueIteratedTo(), fastestNanos, slowestNanos);
             }
         }
         throw new IndexOutOfBoundsException("call " + index + " of " + count());
@@ -147,16 +147,16 @@ public final class Latencies {
      * @param limits nanoseconds, in ascending order; the last one must not be below the longest
      *     time
      */
-    public long[] countsUpTo(double[] limits) {
+    public long[] bucketCounts(double[] limits) {
         long[] counts = new long[limits.length];
-        int at = 0;
+        int bucket = 0;
         for (HistogramIterationValue step : histogram.recordedValues()) {
             long lowest = histogram.lowestEquivalentValue(step.getValueIteratedTo());
-            long nanos = Math.clamp(lowest, fastest, slowest);
-            while (at < limits.length - 1 && nanos > limits[at]) {
-                at++;
+            long nanos = Math.clamp(lowest, fastestNanos, slowestNanos);
+            while (bucket < limits.length - 1 && nanos > limits[bucket]) {
+                bucket++;
             }
-            counts[at] += step.getCountAddedInThisIterationStep();
+            counts[bucket] += step.getCountAddedInThisIterationStep();
         }
         return counts;
     }

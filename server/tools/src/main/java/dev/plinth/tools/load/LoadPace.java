@@ -27,7 +27,7 @@ public final class LoadPace {
      * @param perSecond 0 for no limit
      */
     public static LoadPace limited(double perSecond, long startNanos) {
-        return new LoadPace(interval(perSecond), /* isSteady= */ false, startNanos);
+        return new LoadPace(intervalNanos(perSecond), /* isSteady= */ false, startNanos);
     }
 
     /**
@@ -35,10 +35,10 @@ public final class LoadPace {
      * latency of a late call counts from the time at which it was due.
      */
     public static LoadPace steady(double perSecond, long startNanos) {
-        return new LoadPace(interval(perSecond), /* isSteady= */ true, startNanos);
+        return new LoadPace(intervalNanos(perSecond), /* isSteady= */ true, startNanos);
     }
 
-    private static long interval(double perSecond) {
+    private static long intervalNanos(double perSecond) {
         return perSecond == 0 ? NO_INTERVAL : Math.max(1, (long) (1e9 / perSecond));
     }
 

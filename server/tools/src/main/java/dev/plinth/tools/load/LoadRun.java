@@ -29,33 +29,34 @@ public final class LoadRun {
     }
 
     /**
-     * Starts a call for {@link LoadRun#open}, and records its latency itself. It must not block.
+     * Starts a call for {@link LoadRun#startOpenLoop}, and records its latency itself. It must not
+     * block.
      */
     @FunctionalInterface
-    public interface OpenCall {
+    public interface OpenLoopCall {
         void start(long number, long dueNanos);
     }
 
     /** Waits until a latch is at zero, and may show meanwhile how much of the total is done. */
     @FunctionalInterface
-    public interface Progress {
+    public interface ProgressDisplay {
         void await(CountDownLatch latch, LongSupplier done, long total) throws InterruptedException;
     }
 
     private final Clock clock;
     private final LoadPace pace;
-    private final int clients;
-    private final long total;
+    private final int clientCount;
+    private final long totalCalls;
     private final long startNanos;
     private final CountDownLatch busyClients;
-    private final AtomicLong nextNumber = new AtomicLong();
+    private final AtomicLong nextCallNumber = new AtomicLong();
 
     /**
-     * The latencies by thread, and then by kind of call. Each thread of a {@link Client} has its
-     * own, so it needs no lock. Blocking clients share one entry, whose key is their {@link
-     * BlockingCall}.
+     * The latencies by thread, and then by kind of call, such as put or get. Each thread that runs
+     * {@link Client}s has its own entry, so recording needs no lock. Blocking clients share one
+     * entry, whose key is their {@link BlockingCall}.
      */
-    private final Map<Object, Map<Integer, Latencies>> byThread = new HashMap<>();
+    private final Map<Object, Map<Integer, Latencies>> latenciesByThread = new HashMap<>();
 
     /** The time limit, counted from the start of the run; -1 after {@link #stop}. */
     private volatile long limitNanos = Long.MAX_VALUE;
@@ -63,15 +64,15 @@ public final class LoadRun {
     private long elapsedNanos;
 
     /**
-     * Creates a run of {@code total} calls, whose time counts from now. The caller has to start
-     * exactly {@code clients} clients.
+     * Creates a run of {@code totalCalls} calls, whose time counts from now. The caller has to
+     * start exactly {@code clientCount} clients.
      */
-    public LoadRun(Clock clock, LoadPace pace, int clients, long total) {
+    public LoadRun(Clock clock, LoadPace pace, int clientCount, long totalCalls) {
         this.clock = clock;
         this.pace = pace;
-        this.clients = clients;
-        this.total = total;
-        this.busyClients = new CountDownLatch(clients);
+        this.clientCount = clientCount;
+        this.totalCalls = totalCalls;
+        this.busyClients = new CountDownLatch(clientCount);
         this.startNanos = clock.monotonicNanos();
     }
 
@@ -79,18 +80,18 @@ public final class LoadRun {
      * Starts an open loop: each call starts when it is due, even if earlier ones have not ended. So
      * a stall of the server shows in the latency of every call that was due meanwhile.
      */
-    public static LoadRun open(
+    public static LoadRun startOpenLoop(
             Clock clock,
             ScheduledExecutorService thread,
             double perSecond,
-            long total,
-            OpenCall call) {
+            long totalCalls,
+            OpenLoopCall call) {
         LoadRun run =
                 new LoadRun(
                         clock,
                         LoadPace.steady(perSecond, clock.monotonicNanos()),
-                        /* clients= */ 1,
-                        total);
+                        /* clientCount= */ 1,
+                        totalCalls);
         new Client(run, thread) {
             @Override
             protected void send(long number) {
@@ -120,15 +121,15 @@ public final class LoadRun {
     }
 
     private boolean mayStart(long number, long dueNanos) {
-        return number < total && (number < clients || dueNanos - startNanos <= limitNanos);
+        return number < totalCalls && (number < clientCount || dueNanos - startNanos <= limitNanos);
     }
 
     /** Starts all clients, each on a virtual thread. */
     public LoadRun startBlocking(BlockingCall call) {
         // All clients share one histogram, because a thousand would take a hundred megabytes.
         Latencies shared = new Latencies();
-        byThread.put(call, Map.of(0, shared));
-        for (int i = 0; i < clients; i++) {
+        latenciesByThread.put(call, Map.of(0, shared));
+        for (int i = 0; i < clientCount; i++) {
             int client = i;
             Thread.startVirtualThread(() -> runClient(call, client, shared));
         }
@@ -138,7 +139,7 @@ public final class LoadRun {
     private void runClient(BlockingCall call, int client, Latencies shared) {
         try {
             while (true) {
-                long number = nextNumber.getAndIncrement();
+                long number = nextCallNumber.getAndIncrement();
                 long now = clock.monotonicNanos();
                 long due = pace.reserve(now);
                 if (!mayStart(number, due)) {
@@ -154,7 +155,7 @@ public final class LoadRun {
                     }
                 } catch (CallFailure e) {
                     synchronized (shared) {
-                        shared.failed(e.text());
+                        shared.recordFailure(e.text());
                     }
                 }
             }
@@ -174,9 +175,11 @@ public final class LoadRun {
     }
 
     /** Waits like {@link #await()}, and shows the progress meanwhile. */
-    public LoadResult await(Progress progress) throws InterruptedException {
-        // A client takes one number at its start, and another after each call.
-        progress.await(busyClients, () -> Math.max(0, nextNumber.get() - clients), total);
+    public LoadResult await(ProgressDisplay progress) throws InterruptedException {
+        // A client takes one call number at its start, and another after each call. So the numbers
+        // taken, minus the clients, are the calls that have ended.
+        progress.await(
+                busyClients, () -> Math.max(0, nextCallNumber.get() - clientCount), totalCalls);
         elapsedNanos = clock.monotonicNanos() - startNanos;
         return result(/* kind= */ 0);
     }
@@ -184,7 +187,9 @@ public final class LoadRun {
     /** Returns the result for one kind of call. Call this after {@link #await}. */
     public LoadResult result(int kind) {
         Latencies all = new Latencies();
-        byThread.values().forEach(kinds -> all.add(kinds.getOrDefault(kind, new Latencies())));
+        latenciesByThread
+                .values()
+                .forEach(kinds -> all.add(kinds.getOrDefault(kind, new Latencies())));
         return new LoadResult(all, elapsedNanos);
     }
 
@@ -196,38 +201,40 @@ public final class LoadRun {
         private final LoadRun run;
         private final ScheduledExecutorService thread;
         private final Map<Integer, Latencies> byKind;
+
+        /** The time from which the current call's latency counts. */
         private long beginNanos;
 
         protected Client(LoadRun run, ScheduledExecutorService thread) {
             this.run = run;
             this.thread = thread;
-            this.byKind = run.byThread.computeIfAbsent(thread, _ -> new HashMap<>());
+            this.byKind = run.latenciesByThread.computeIfAbsent(thread, _ -> new HashMap<>());
         }
 
         /** Starts a call, which has to end in {@link #succeeded} or {@link #failed}. */
         protected abstract void send(long number);
 
         /** Is called when this client will make no more calls. By default, it does nothing. */
-        protected void finished() {}
+        protected void onFinished() {}
 
         /** Queues the client's first or next call on its thread. */
         public final void start() {
-            thread.execute(this::next);
+            thread.execute(this::makeNextCall);
         }
 
-        private void next() {
-            long number = run.nextNumber.getAndIncrement();
+        private void makeNextCall() {
+            long number = run.nextCallNumber.getAndIncrement();
             long now = run.clock.monotonicNanos();
             long due = run.pace.reserve(now);
             beginNanos = due;
             if (!run.mayStart(number, due)) {
-                finished();
+                onFinished();
                 run.busyClients.countDown();
             } else if (due - now > 0) {
                 var _ =
                         thread.schedule(
                                 () -> {
-                                    restartLatency();
+                                    restartLatencyTimer();
                                     send(number);
                                 },
                                 due - now,
@@ -237,8 +244,11 @@ public final class LoadRun {
             }
         }
 
-        /** Counts the call's latency from now, unless the pace counts from when it was due. */
-        protected final void restartLatency() {
+        /**
+         * Counts the call's latency from now. Does nothing at a steady pace, where the latency
+         * always counts from the time at which the call was due.
+         */
+        protected final void restartLatencyTimer() {
             if (!run.pace.isSteady()) {
                 beginNanos = now();
             }
@@ -254,11 +264,11 @@ public final class LoadRun {
          */
         protected final void succeeded(int kind, long endNanos) {
             latencies(kind).record(beginNanos, endNanos);
-            next();
+            makeNextCall();
         }
 
         protected final void failed(int kind, String error) {
-            latencies(kind).failed(error);
+            latencies(kind).recordFailure(error);
             // Queue the next call instead of making it here, or calls that fail at once would grow
             // the stack.
             start();

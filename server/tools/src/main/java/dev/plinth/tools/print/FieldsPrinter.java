@@ -36,12 +36,12 @@ import java.util.List;
  */
 final class FieldsPrinter extends Printer {
     private final Console console;
-    private final boolean isHex;
+    private final boolean printsIdsInHex;
 
-    FieldsPrinter(Console console, boolean isHex) {
+    FieldsPrinter(Console console, boolean printsIdsInHex) {
         super("fields");
         this.console = console;
-        this.isHex = isHex;
+        this.printsIdsInHex = printsIdsInHex;
     }
 
     private void line(String name, Object value) {
@@ -57,11 +57,11 @@ final class FieldsPrinter extends Printer {
     }
 
     private void idLine(String name, long id) {
-        line(name, isHex ? Long.toHexString(id) : Long.toUnsignedString(id));
+        line(name, printsIdsInHex ? Long.toHexString(id) : Long.toUnsignedString(id));
     }
 
     private void leaseIdLine(String name, long lease) {
-        line(name, isHex ? "%016x".formatted(lease) : lease);
+        line(name, printsIdsInHex ? "%016x".formatted(lease) : lease);
     }
 
     private void headerLines(ResponseHeader header) {
@@ -82,9 +82,12 @@ final class FieldsPrinter extends Printer {
         leaseIdLine(prefix + "Lease", pair.getLease());
     }
 
-    /** Prints only the response's header. The sentence is for the simple format. */
+    /**
+     * Prints only the response's header. Ignores {@code sentence}, which is for {@code
+     * --write-out=simple}.
+     */
     @Override
-    public void sentence(Message response, String sentence) {
+    public void confirmation(Message response, String sentence) {
         var header = response.getDescriptorForType().findFieldByName("header");
         headerLines((ResponseHeader) response.getField(header));
     }
@@ -230,10 +233,10 @@ final class FieldsPrinter extends Printer {
     @Override
     public void endpointHash(List<EndpointHash> responses) {
         for (EndpointHash hash : responses) {
-            headerLines(hash.hash().getHeader());
+            headerLines(hash.response().getHeader());
             quotedLine("Endpoint", hash.endpoint());
-            line("Hash", Integer.toUnsignedString(hash.hash().getHash()));
-            line("HashRevision", hash.hash().getHashRevision());
+            line("Hash", Integer.toUnsignedString(hash.response().getHash()));
+            line("HashRevision", hash.response().getHashRevision());
             console.println("");
         }
     }

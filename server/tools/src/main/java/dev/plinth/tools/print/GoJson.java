@@ -64,7 +64,7 @@ final class GoJson {
     private static void appendValue(StringBuilder json, FieldDescriptor field, Object value) {
         switch (value) {
             case Message message -> append(json, message);
-            case ByteString bytes -> json.append(bytes(bytes));
+            case ByteString bytes -> json.append(quotedBase64(bytes));
             case String text -> json.append(string(text));
             case EnumValueDescriptor constant -> json.append(constant.getNumber());
             case Long number ->
@@ -81,7 +81,7 @@ final class GoJson {
         }
     }
 
-    static String bytes(ByteString bytes) {
+    static String quotedBase64(ByteString bytes) {
         return '"' + Base64.getEncoder().encodeToString(bytes.toByteArray()) + '"';
     }
 

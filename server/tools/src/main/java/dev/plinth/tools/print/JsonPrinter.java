@@ -24,16 +24,16 @@ import org.jspecify.annotations.Nullable;
 /** Prints each response as one line of JSON, structured like the types of etcd's client library. */
 final class JsonPrinter extends Printer {
     private final Console console;
-    private final boolean isHex;
+    private final boolean printsIdsInHex;
 
-    JsonPrinter(Console console, boolean isHex) {
+    JsonPrinter(Console console, boolean printsIdsInHex) {
         super("json");
         this.console = console;
-        this.isHex = isHex;
+        this.printsIdsInHex = printsIdsInHex;
     }
 
     @Override
-    void message(Message response) {
+    void printMessage(Message response) {
         console.println(GoJson.of(response));
     }
 
@@ -88,7 +88,7 @@ final class JsonPrinter extends Printer {
                                 response.getID(),
                                 response.getTTL(),
                                 response.getGrantedTTL(),
-                                arrayOrNull(response.getKeysList(), GoJson::bytes)));
+                                arrayOrNull(response.getKeysList(), GoJson::quotedBase64)));
     }
 
     @Override
@@ -137,8 +137,8 @@ final class JsonPrinter extends Printer {
      */
     private void printMembers(
             Message response, ResponseHeader header, @Nullable Member added, List<Member> all) {
-        if (!isHex) {
-            message(response);
+        if (!printsIdsInHex) {
+            printMessage(response);
             return;
         }
         StringBuilder json =
@@ -163,7 +163,8 @@ final class JsonPrinter extends Printer {
     private static String hexMember(Member member) {
         String id = "{\"ID\":\"" + Long.toHexString(member.getID()) + '"';
         String rest = GoJson.of(member.toBuilder().clearID().build());
-        // Put the ID in place of the opening brace of the rest. "{}" needs no comma.
+        // Put the ID in place of the opening brace of the other fields' JSON. If there are no other
+        // fields, no comma follows.
         return id + (rest.length() > 2 ? "," : "") + rest.substring(1);
     }
 
@@ -194,7 +195,8 @@ final class JsonPrinter extends Printer {
     @Override
     public void endpointHash(List<EndpointHash> responses) {
         console.println(
-                arrayOrNull(responses, each -> endpoint(each.endpoint(), "HashKV", each.hash())));
+                arrayOrNull(
+                        responses, each -> endpoint(each.endpoint(), "HashKV", each.response())));
     }
 
     private static String endpoint(String endpoint, String name, Message response) {

@@ -29,8 +29,8 @@ import java.util.List;
 
 /**
  * Prints the responses of {@code plinth ctl} in one format of {@code --write-out}. Most methods
- * call {@link #message} unless a format overrides them. If a format does not support a response,
- * the command fails with exit code 4.
+ * call {@link #printMessage} unless a format overrides them. If a format does not support a
+ * response, the command fails with exit code 4.
  */
 public abstract class Printer {
     private final String format;
@@ -48,36 +48,36 @@ public abstract class Printer {
      * Prints a response of any type. By default, this fails as unsupported; JSON and protobuf
      * override it.
      */
-    void message(Message response) throws ToolFailure {
+    void printMessage(Message response) throws ToolFailure {
         throw unsupported();
     }
 
     /**
      * Prints a response that has only a header. The simple format prints {@code sentence} instead.
      */
-    public void sentence(Message response, String sentence) throws ToolFailure {
-        message(response);
+    public void confirmation(Message response, String sentence) throws ToolFailure {
+        printMessage(response);
     }
 
     public void range(RangeResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void put(PutResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void delete(DeleteRangeResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void txn(TxnResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     /** Prints a response of a watch, which may be the one that cancels it. */
     public void watch(WatchResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void leaseGrant(LeaseGrantResponse response) throws ToolFailure {
@@ -85,7 +85,7 @@ public abstract class Printer {
     }
 
     public void leaseRevoke(long lease, LeaseRevokeResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void leaseKeepAlive(LeaseKeepAliveResponse response) throws ToolFailure {
@@ -105,11 +105,11 @@ public abstract class Printer {
     public void leaseEnded(long lease) {}
 
     public void memberList(MemberListResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void memberAdd(MemberAddResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     /** Whether the command may add hints for people. */
@@ -118,15 +118,15 @@ public abstract class Printer {
     }
 
     public void memberRemove(long id, MemberRemoveResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void memberUpdate(long id, MemberUpdateResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void memberPromote(long id, MemberPromoteResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void endpointHealth(List<EndpointHealth> responses) throws ToolFailure {
@@ -142,11 +142,11 @@ public abstract class Printer {
     }
 
     public void alarms(AlarmResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void moveLeader(long from, long to, MoveLeaderResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     /**
@@ -154,7 +154,7 @@ public abstract class Printer {
      * cancel}.
      */
     public void downgrade(String step, DowngradeResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     /**
@@ -162,26 +162,26 @@ public abstract class Printer {
      * Downgrade call too, and its response has the version from before.
      */
     public void upgrade(String target, DowngradeResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void authStatus(AuthStatusResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void userGet(String user, AuthUserGetResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void userList(AuthUserListResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void roleGet(String role, AuthRoleGetResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 
     public void roleList(AuthRoleListResponse response) throws ToolFailure {
-        message(response);
+        printMessage(response);
     }
 }

@@ -21,33 +21,34 @@ final class ProtobufPrinter extends Printer {
     }
 
     @Override
-    void message(Message response) {
+    void printMessage(Message response) {
         console.write(response.toByteArray());
     }
 
     @Override
     public void watch(WatchResponse response) {
         // etcdctl leaves out these fields.
-        message(response.toBuilder().clearWatchId().clearCancelReason().clearFragment().build());
+        printMessage(
+                response.toBuilder().clearWatchId().clearCancelReason().clearFragment().build());
     }
 
     @Override
     public void leaseGrant(LeaseGrantResponse response) {
-        message(response.getHeader());
+        printMessage(response.getHeader());
     }
 
     @Override
     public void leaseKeepAlive(LeaseKeepAliveResponse response) {
-        message(response.getHeader());
+        printMessage(response.getHeader());
     }
 
     @Override
     public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
-        message(response.getHeader());
+        printMessage(response.getHeader());
     }
 
     @Override
     public void leaseList(LeaseLeasesResponse response) {
-        message(response.getHeader());
+        printMessage(response.getHeader());
     }
 }

@@ -12,11 +12,11 @@ import java.util.List;
  * the table format share them.
  */
 final class Rows {
-    static final List<String> MEMBER =
+    static final List<String> MEMBER_HEADERS =
             List.of("ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner");
-    static final List<String> HEALTH = List.of("endpoint", "health", "took", "error");
-    static final List<String> HASH = List.of("endpoint", "hash", "hash_revision");
-    static final List<String> STATUS =
+    static final List<String> HEALTH_HEADERS = List.of("endpoint", "health", "took", "error");
+    static final List<String> HASH_HEADERS = List.of("endpoint", "hash", "hash_revision");
+    static final List<String> STATUS_HEADERS =
             List.of(
                     "endpoint",
                     "ID",
@@ -58,7 +58,7 @@ final class Rows {
     static List<String> hash(EndpointHash hash) {
         return List.of(
                 hash.endpoint(),
-                Integer.toUnsignedString(hash.hash().getHash()),
+                Integer.toUnsignedString(hash.response().getHash()),
                 Long.toString(hash.revision()));
     }
 

@@ -64,13 +64,13 @@ final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void sentence(Message response, String sentence) {
+    public void confirmation(Message response, String sentence) {
         console.println(sentence);
     }
 
     // ---------------------------------------------------------------- keys
 
-    private void bytesLine(ByteString bytes) {
+    private void printBytesLine(ByteString bytes) {
         if (isHex) {
             console.println(HexFormat.of().withPrefix("\\x").formatHex(bytes.toByteArray()));
         } else {
@@ -81,9 +81,9 @@ final class SimplePrinter extends Printer {
 
     private void printKeyValue(KeyValue pair) {
         if (!isValueOnly) {
-            bytesLine(pair.getKey());
+            printBytesLine(pair.getKey());
         }
-        bytesLine(pair.getValue());
+        printBytesLine(pair.getValue());
     }
 
     @Override

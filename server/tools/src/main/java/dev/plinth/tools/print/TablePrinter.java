@@ -18,22 +18,22 @@ final class TablePrinter extends Printer {
 
     @Override
     public void memberList(MemberListResponse response) {
-        draw(Rows.MEMBER, response.getMembersList().stream().map(Rows::member).toList());
+        draw(Rows.MEMBER_HEADERS, response.getMembersList().stream().map(Rows::member).toList());
     }
 
     @Override
     public void endpointHealth(List<EndpointHealth> responses) {
-        draw(Rows.HEALTH, responses.stream().map(Rows::health).toList());
+        draw(Rows.HEALTH_HEADERS, responses.stream().map(Rows::health).toList());
     }
 
     @Override
     public void endpointStatus(List<EndpointStatus> responses) {
-        draw(Rows.STATUS, responses.stream().map(Rows::status).toList());
+        draw(Rows.STATUS_HEADERS, responses.stream().map(Rows::status).toList());
     }
 
     @Override
     public void endpointHash(List<EndpointHash> responses) {
-        draw(Rows.HASH, responses.stream().map(Rows::hash).toList());
+        draw(Rows.HASH_HEADERS, responses.stream().map(Rows::hash).toList());
     }
 
     private void draw(List<String> headers, List<List<String>> rows) {

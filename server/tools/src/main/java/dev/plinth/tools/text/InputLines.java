@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class InputLines {
     private final InputStream in;
-    private int number;
+    private int lineNumber;
 
     public InputLines(InputStream in) {
         this.in = in;
@@ -35,7 +35,7 @@ public final class InputLines {
         }
         byte[] bytes = line.toByteArray();
         String text = RawText.decode(bytes);
-        if (++number == 1) {
+        if (++lineNumber == 1) {
             if (isUtf16(bytes)) {
                 throw new IOException("the input is UTF-16 text; save it as UTF-8");
             }
@@ -50,7 +50,7 @@ public final class InputLines {
     }
 
     /** Returns the number of the last line that was read. The first line is 1. */
-    public int number() {
-        return number;
+    public int lineNumber() {
+        return lineNumber;
     }
 }

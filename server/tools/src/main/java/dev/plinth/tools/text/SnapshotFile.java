@@ -13,12 +13,12 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 
 /**
- * A snapshot that is being saved. The data goes to {@code NAME.part}. The file gets its name once
- * it is complete and on stable storage.
+ * A snapshot that is being saved. The data goes to {@code NAME.part}, which is renamed to {@code
+ * NAME} once it is complete and on stable storage.
  */
 public final class SnapshotFile implements AutoCloseable {
     private final String name;
-    private final Path part;
+    private final Path partFile;
     private final Path directory;
     private final FileChannel channel;
 
@@ -29,12 +29,12 @@ public final class SnapshotFile implements AutoCloseable {
      */
     public SnapshotFile(Path directory, String name) throws IOException {
         this.name = name;
-        this.part = directory.resolve(name + ".part");
+        this.partFile = directory.resolve(name + ".part");
         this.directory = directory;
         try {
             channel =
                     FileChannel.open(
-                            part,
+                            partFile,
                             EnumSet.of(
                                     StandardOpenOption.CREATE,
                                     StandardOpenOption.WRITE,
@@ -43,18 +43,19 @@ public final class SnapshotFile implements AutoCloseable {
                                     PosixFilePermissions.fromString("rw-------")));
         } catch (IOException e) {
             throw new IOException(
-                    "could not open %s.part (%s)".formatted(name, FileErrors.text("open", part, e)),
+                    "could not open %s.part (%s)"
+                            .formatted(name, FileErrors.text("open", partFile, e)),
                     e);
         }
         // Also remove the file if a signal ends the process, which skips close().
-        part.toFile().deleteOnExit();
+        partFile.toFile().deleteOnExit();
     }
 
     public FileChannel channel() {
         return channel;
     }
 
-    /** Gives the file its name, durably. */
+    /** Syncs the file, and renames it durably to its final name. */
     public void finish() throws IOException {
         finishAs(name);
     }
@@ -74,11 +75,12 @@ public final class SnapshotFile implements AutoCloseable {
         Path finished = directory.resolve(target);
         channel.force(true);
         try {
-            Files.move(part, finished, StandardCopyOption.ATOMIC_MOVE);
+            Files.move(partFile, finished, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             throw new IOException(
                     "could not rename %s to %s (%s)"
-                            .formatted(name + ".part", target, FileErrors.text("rename", part, e)),
+                            .formatted(
+                                    name + ".part", target, FileErrors.text("rename", partFile, e)),
                     e);
         }
         Path folder = finished.toAbsolutePath().getParent();
@@ -87,8 +89,7 @@ public final class SnapshotFile implements AutoCloseable {
                 parent.force(true);
             } catch (AccessDeniedException _) {
                 // This user has no permission to read the folder. LinuxDisk can still sync it, but
-                // is
-                // only the second choice, because its native calls start slowly.
+                // is only the second choice, because its native calls start slowly.
                 new LinuxDisk().syncDirectory(folder);
             }
         }
@@ -98,7 +99,7 @@ public final class SnapshotFile implements AutoCloseable {
     @Override
     public void close() throws IOException {
         try (channel) {
-            Files.deleteIfExists(part);
+            Files.deleteIfExists(partFile);
         }
     }
 }

@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * Reads a point in time as people write or paste it: RFC 3339, the times that {@code date}, Go, git
  * and systemd print, seconds since 1970, or a relative time such as {@code 5m ago}.
  *
- * <p>It never guesses, because the result chooses the state that a restore gives. So a time needs
- * its zone, and a date such as {@code 01/02/2026} is refused.
+ * <p>It never guesses, because the result decides which state is restored from a backup. So a time
+ * needs its zone, and a date such as {@code 01/02/2026} is refused.
  */
 public final class TimeText {
     private static final String FORMS_ADVICE =
@@ -55,7 +55,7 @@ public final class TimeText {
      * Matches what Go, Java and JavaScript print behind a complete time, such as {@code m=+0.5} or
      * {@code [Europe/Berlin]}. It is ignored.
      */
-    private static final Pattern REMARK = pattern("\\s*(m=[-+][\\d.]+|\\[.*]|\\(.*\\))$");
+    private static final Pattern IGNORED_SUFFIX = pattern("\\s*(m=[-+][\\d.]+|\\[.*]|\\(.*\\))$");
 
     /** The text without the parts that {@link #take} has removed. */
     private String unparsed;
@@ -75,24 +75,24 @@ public final class TimeText {
      * Parses a point in time.
      *
      * @param now the time that {@code ago} and {@code yesterday} refer to
-     * @param machineZone this machine's zone, which decides what an ambiguous abbreviation such as
-     *     {@code CST} means, if the zone uses it
+     * @param machineZone this machine's zone. If it uses an ambiguous abbreviation such as {@code
+     *     CST}, that abbreviation is taken to mean this zone
      * @throws IllegalArgumentException with the cause, and how to write the time instead
      */
     public static Instant parse(String text, Instant now, ZoneId machineZone) {
         // Some locales put a no-break space before AM and PM.
-        String plain = text.replaceAll("[\\s\\p{Z}]+", " ").strip();
+        String normalized = text.replaceAll("[\\s\\p{Z}]+", " ").strip();
         try {
-            Matcher epoch = EPOCH.matcher(plain);
+            Matcher epoch = EPOCH.matcher(normalized);
             if (epoch.matches()) {
                 return Instant.ofEpochMilli(
                         epoch.group(1) == null
                                 ? Long.parseLong(epoch.group(2))
                                 : new BigDecimal(epoch.group(1)).movePointRight(3).longValue());
             }
-            Long millisAgo = millisAgo(plain.toLowerCase(Locale.ROOT));
+            Long millisAgo = millisAgo(normalized.toLowerCase(Locale.ROOT));
             return millisAgo == null
-                    ? new TimeText(plain).parseAbsolute(now, machineZone)
+                    ? new TimeText(normalized).parseAbsolute(now, machineZone)
                     : now.minusMillis(millisAgo);
         } catch (DateTimeException | ArithmeticException e) {
             throw new IllegalArgumentException("there is no such time: " + e.getMessage(), e);
@@ -143,7 +143,7 @@ public final class TimeText {
 
     /** Parses a date and a time. Their parts differ in shape, so they may come in any order. */
     private Instant parseAbsolute(Instant now, ZoneId machineZone) {
-        take(REMARK);
+        take(IGNORED_SUFFIX);
         MatchResult date = take(DATE);
         if (date != null) {
             year = number(date, 1);
@@ -159,15 +159,15 @@ public final class TimeText {
             }
         }
         if (offset != null) {
-            return date(now, offset).atTime(time).toInstant(offset);
+            return resolveDate(now, offset).atTime(time).toInstant(offset);
         }
         if (zoneName == null) {
-            LocalDateTime local = date(now, machineZone).atTime(time);
-            throw new IllegalArgumentException(ZoneNames.missing(local, machineZone));
+            LocalDateTime local = resolveDate(now, machineZone).atTime(time);
+            throw new IllegalArgumentException(ZoneNames.missingZoneMessage(local, machineZone));
         }
         ZoneId zone = ZoneNames.zone(zoneName, machineZone);
-        LocalDateTime local = date(now, zone).atTime(time);
-        return local.toInstant(ZoneNames.onlyOffset(zone, local));
+        LocalDateTime local = resolveDate(now, zone).atTime(time);
+        return local.toInstant(ZoneNames.unambiguousOffset(zone, local));
     }
 
     private LocalTime takeTime() {
@@ -230,7 +230,7 @@ public final class TimeText {
         return null;
     }
 
-    private LocalDate date(Instant now, ZoneId zone) {
+    private LocalDate resolveDate(Instant now, ZoneId zone) {
         LocalDate date;
         if (year == null && month == null && day == null) {
             date = LocalDate.ofInstant(now, zone).minusDays(daysAgo == null ? 0 : daysAgo);

@@ -11,7 +11,7 @@ public final class Words {
     private Words() {}
 
     /** Splits a line. A quote that is never closed is part of a plain word. */
-    public static List<String> of(String line) {
+    public static List<String> split(String line) {
         List<String> words = new ArrayList<>();
         int at = 0;
         while (at < line.length()) {
@@ -23,6 +23,7 @@ public final class Words {
             int end =
                     c == '"' ? closingQuote(line, at) : c == '\'' ? line.indexOf('\'', at + 1) : -1;
             if (end < 0) {
+                // A plain word, which ends at the next white space.
                 end = at;
                 while (end < line.length() && !Character.isWhitespace(line.charAt(end))) {
                     end++;
@@ -75,9 +76,9 @@ public final class Words {
             char kind = inside.charAt(at + 1);
             at += 2;
             // The second string has the meaning of each escape at the same index.
-            int simple = "abfnrtv\\\"'".indexOf(kind);
-            if (simple >= 0) {
-                bytes.write("\u0007\b\f\n\r\t\u000B\\\"'".charAt(simple));
+            int escapeIndex = "abfnrtv\\\"'".indexOf(kind);
+            if (escapeIndex >= 0) {
+                bytes.write("\u0007\b\f\n\r\t\u000B\\\"'".charAt(escapeIndex));
                 continue;
             }
             int digits =
@@ -115,7 +116,7 @@ public final class Words {
     public record Quoted(String value, String rest) {}
 
     /** Reads a string in double quotes or back quotes; returns null if there is none. */
-    public static @Nullable Quoted quoted(String text) {
+    public static @Nullable Quoted readQuoted(String text) {
         String trimmed = text.stripLeading();
         if (trimmed.startsWith("`")) {
             int end = trimmed.indexOf('`', 1);

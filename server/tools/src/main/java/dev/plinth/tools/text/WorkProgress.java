@@ -12,11 +12,11 @@ public final class WorkProgress implements AutoCloseable {
 
     private final ProgressBar bar;
     private final String title;
-    private final double unit;
+    private final double unitSize;
     private final String unitName;
     private final long startNanos = System.nanoTime();
 
-    private WorkProgress(Console console, String title, double unit, String unitName) {
+    private WorkProgress(Console console, String title, double unitSize, String unitName) {
         this.bar =
                 new ProgressBar(
                         console::errorText,
@@ -25,7 +25,7 @@ public final class WorkProgress implements AutoCloseable {
                                 ? ProgressBar.Style.BAR
                                 : ProgressBar.Style.SILENT);
         this.title = title;
-        this.unit = unit;
+        this.unitSize = unitSize;
         this.unitName = unitName;
     }
 
@@ -34,17 +34,17 @@ public final class WorkProgress implements AutoCloseable {
     }
 
     /** Creates a bar for work that is counted in items, such as keys. */
-    public static WorkProgress counting(Console console, String title) {
-        return new WorkProgress(console, title, /* unit= */ 1, "/s");
+    public static WorkProgress ofItems(Console console, String title) {
+        return new WorkProgress(console, title, /* unitSize= */ 1, "/s");
     }
 
     public void update(long done, long total) {
-        bar.update(total == 0 ? 1 : (double) done / total, () -> figures(done));
+        bar.update(total == 0 ? 1 : (double) done / total, () -> speedText(done));
     }
 
-    private String figures(long done) {
+    private String speedText(long done) {
         double seconds = Math.max(1e-3, (System.nanoTime() - startNanos) / 1e9);
-        return String.format(Locale.ROOT, "%s %.1f %s", title, done / seconds / unit, unitName);
+        return String.format(Locale.ROOT, "%s %.1f %s", title, done / seconds / unitSize, unitName);
     }
 
     @Override

@@ -64,10 +64,12 @@ final class ZoneNames {
             ZoneOffset offset = OFFSETS.get(upper);
             return offset == null ? ZoneId.of(word) : offset;
         }
-        TimeZone own = TimeZone.getTimeZone(machineZone);
+        TimeZone machineTimeZone = TimeZone.getTimeZone(machineZone);
         for (boolean isSummer : new boolean[] {false, true}) {
-            if (own.getDisplayName(isSummer, TimeZone.SHORT, Locale.US).equals(upper)) {
-                int millis = own.getRawOffset() + (isSummer ? own.getDSTSavings() : 0);
+            if (machineTimeZone.getDisplayName(isSummer, TimeZone.SHORT, Locale.US).equals(upper)) {
+                int millis =
+                        machineTimeZone.getRawOffset()
+                                + (isSummer ? machineTimeZone.getDSTSavings() : 0);
                 return ZoneOffset.ofTotalSeconds(millis / 1000);
             }
         }
@@ -79,7 +81,7 @@ final class ZoneNames {
      * Returns a zone's offset at a local time. Throws if a change of the clocks has skipped or
      * repeated that time.
      */
-    static ZoneOffset onlyOffset(ZoneId zone, LocalDateTime time) {
+    static ZoneOffset unambiguousOffset(ZoneId zone, LocalDateTime time) {
         List<ZoneOffset> offsets = zone.getRules().getValidOffsets(time);
         if (offsets.isEmpty()) {
             throw new IllegalArgumentException("the clocks in " + zone + " skipped " + time);
@@ -93,11 +95,11 @@ final class ZoneNames {
     }
 
     /** Returns the error message for a time without a zone. */
-    static String missing(LocalDateTime time, ZoneId machineZone) {
-        ZoneOffset own = machineZone.getRules().getOffset(time);
+    static String missingZoneMessage(LocalDateTime time, ZoneId machineZone) {
+        ZoneOffset machineOffset = machineZone.getRules().getOffset(time);
         return "it has no time zone; add UTC"
-                + (own.equals(ZoneOffset.UTC)
+                + (machineOffset.equals(ZoneOffset.UTC)
                         ? ", or an offset such as +01:00"
-                        : ", or " + own + " for the zone of this machine");
+                        : ", or " + machineOffset + " for the zone of this machine");
     }
 }

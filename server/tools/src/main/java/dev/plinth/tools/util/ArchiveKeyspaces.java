@@ -15,10 +15,11 @@ import java.util.zip.ZipException;
  * Finds the snapshot of each keyspace in the file of {@code snapshot save --all-stores}, for a
  * restore of the whole cluster.
  *
- * @param fromFlags the name of the file as the operator gave it. Messages suggest it as the value
- *     of {@code --from}
+ * @param backupSourceFlags the name of the file as the operator gave it. Messages suggest it as the
+ *     value of {@code --from}
  */
-record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements KeyspaceSource {
+record ArchiveKeyspaces(SnapshotArchive archive, String backupSourceFlags)
+        implements KeyspaceSource {
     /**
      * Describes a snapshot by its name and CRC, which are the same on all members that restore it.
      */
@@ -27,24 +28,24 @@ record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements Ke
     }
 
     @Override
-    public Part find(Keyspace keyspace) throws LackingException {
-        SnapshotArchive.Saved saved = archive.keyspace(keyspace.name());
-        // isSame also accepts the IDs that a keyspace had before or after a restore.
+    public KeyspaceData find(Keyspace keyspace) throws MissingDataException {
+        SnapshotArchive.KeyspaceSnapshot saved = archive.keyspace(keyspace.name());
+        // A restore changes a keyspace's cluster ID. Lineage.isSame still recognizes the keyspace.
         if (saved == null || !Lineage.isSame(saved.clusterId(), keyspace.clusterId())) {
-            throw new LackingException(
+            throw new MissingDataException(
                     saved == null
                             ? "the file has no snapshot of it"
                             : "the file has the snapshot of another keyspace of that name");
         }
         State state = stateOf(saved.entry());
-        return new Part() {
+        return new KeyspaceData() {
             @Override
-            public String key() {
+            public String contentId() {
                 return state.text();
             }
 
             @Override
-            public State writeTo(Path database) throws IOException, LackingException {
+            public State writeTo(Path database) throws IOException, MissingDataException {
                 try {
                     // Always check the hash: the entry of a keyspace that could not be saved is
                     // incomplete, and only the hash shows that.
@@ -52,14 +53,14 @@ record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements Ke
                             archive.zip(),
                             saved.entry(),
                             database,
-                            /* skipsCheck= */ false,
+                            /* skipsHashCheck= */ false,
                             /* progress= */ _ -> {});
                     return state;
                 } catch (ToolFailure
                         | ZipException
                         | EOFException
                         | SnapshotCopy.MissingHashException e) {
-                    throw new LackingException(
+                    throw new MissingDataException(
                             "its snapshot is damaged or incomplete: " + e.getMessage());
                 }
             }

@@ -27,7 +27,7 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                         "backup <subcommand>",
                         "Reads the continuous backup of --backup-url (not a command of etcdutl)")
                 .add(
-                        withOpenBackup(getCommand(), BackupSource.GOAL_FLAGS, this::runGet),
+                        withOpenBackup(declareGet(), BackupSource.GOAL_FLAGS, this::runGet),
                         withOpenBackup(
                                 new Command("list", "Lists the periods that can be restored")
                                         .arguments(ArgumentCount.exactly(0)),
@@ -35,7 +35,7 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                                         Flag.bool(
                                                 "sizes",
                                                 "list the space that each store takes instead, including deleted keyspaces")),
-                                new BackupSurvey(context.console())::list),
+                                new BackupInspector(context.console())::list),
                         withOpenBackup(
                                 BackupRestore.command(),
                                 BackupSource.GOAL_FLAGS,
@@ -44,7 +44,7 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                                 new Command("verify", "Reads every object and reports damage")
                                         .arguments(ArgumentCount.exactly(0)),
                                 List.of(),
-                                new BackupSurvey(context.console())::verify));
+                                new BackupInspector(context.console())::verify));
     }
 
     private interface Action {
@@ -59,11 +59,11 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
         return command.flags(BackupSource.FLAGS.toArray(Flag[]::new))
                 .flags(extraFlags.toArray(Flag[]::new))
                 .does(flags ->
-                        BackupSource.use(
+                        BackupSource.openAndRun(
                                 context, environment, flags, source -> action.run(source, flags)));
     }
 
-    private static Command getCommand() {
+    private static Command declareGet() {
         return new Command("get <key>", "Prints keys as they were at a revision or time")
                 .arguments(ArgumentCount.exactly(1))
                 .flags(
@@ -80,15 +80,15 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                         flags.isOn("hex"),
                         flags.isOn("print-value-only"),
                         context.console());
-        KeyCollector keys =
+        KeyCollector collector =
                 new KeyCollector(
                         RawText.encode(flags.arguments().getFirst()), flags.isOn("prefix"));
-        // The replay fills keys, and returns the state at which it has stopped.
-        Moment reached = source.replay(keys);
+        // The replay fills the collector, and returns the state at which it has stopped.
+        Moment reached = source.replay(collector);
         RangeResponse.Builder response =
                 RangeResponse.newBuilder()
                         .setHeader(ResponseHeader.newBuilder().setRevision(reached.revision()));
-        for (KeyValue pair : keys.pairs()) {
+        for (KeyValue pair : collector.pairs()) {
             response.addKvs(flags.isOn("keys-only") ? pair.toBuilder().clearValue().build() : pair);
         }
         printer.range(response.setCount(response.getKvsCount()).build());

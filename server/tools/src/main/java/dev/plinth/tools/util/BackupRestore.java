@@ -20,7 +20,7 @@ import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.MissingKeyspaces;
-import dev.plinth.tools.backup.RestoredAccess;
+import dev.plinth.tools.backup.RestoredAccessReport;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -53,13 +53,13 @@ record BackupRestore(UtilContext context) {
             new SnapshotRestore(context)
                     .restore(
                             flags,
-                            source.shownUrl(),
-                            database -> writeMain(source, flags, database));
+                            source.redactedUrl(),
+                            database -> restoreMainStore(source, flags, database));
             return;
         }
         for (Flag flag : SnapshotRestore.FLAGS) {
             if (flags.isGiven(flag.name())) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "--"
                                 + flag.name()
                                 + " has no effect on --output; give it to snapshot restore");
@@ -74,7 +74,7 @@ record BackupRestore(UtilContext context) {
                 "Without --output, this command restores all stores; --from URL/keyspaces/NAME gives the file of one");
         // Warn if the restored state knows no keyspaces, although the backup has some.
         if (Catalog.EMPTY.equals(MissingKeyspaces.catalogOf(context.disk(), output))) {
-            RestoredAccess.beforeKeyspaces("the backup", source.archive().keyspaces())
+            RestoredAccessReport.unknownKeyspacesWarning("the backup", source.archive().keyspaces())
                     .forEach(context.console()::error);
         }
     }
@@ -82,34 +82,38 @@ record BackupRestore(UtilContext context) {
     /**
      * Builds the database of the main store, and returns its state and the source of the keyspaces.
      */
-    private SnapshotRestore.Written writeMain(BackupSource source, ParsedFlags flags, Path database)
-            throws IOException, ToolFailure {
-        Moment reached = build(source, database);
-        if (source.isNewest()) {
-            refuseLateFounder(source, RestoredCluster.of(flags), database);
+    private SnapshotRestore.RestoredMainStore restoreMainStore(
+            BackupSource source, ParsedFlags flags, Path database) throws IOException, ToolFailure {
+        Moment reached = buildDatabase(source, database);
+        if (source.wantsNewestState()) {
+            refuseIfClusterAlreadyStarted(source, RestoredCluster.of(flags), database);
         }
-        return new SnapshotRestore.Written(
+        return new SnapshotRestore.RestoredMainStore(
                 new KeyspaceSource.State(
                         BackupKeyspaces.describe(reached),
                         reached.revision(),
-                        source.choice().highestRevision()),
+                        source.histories().highestRevision()),
                 source.keyspaces(context.disk(), reached));
     }
 
     /**
-     * Throws if other members of the new cluster were restored earlier, and have already added to
-     * the backup. All members must begin with the same state, so this one must then not take the
-     * newest. The sign is that the newest state lists this member without client URLs, which means
-     * that it has never started. A history is the part of the backup without gaps; the restored
-     * cluster has begun a new one.
+     * Throws if other members of the new cluster were restored and started earlier, and have
+     * already added to the backup. All members must begin with the same state, so this member must
+     * then not take the backup's newest state.
+     *
+     * <p>Two signs show this case. The backup has several histories (periods without gaps), because
+     * the restored cluster has begun a new one. And the newest state lists this member without
+     * client URLs, which means that the member has never started.
      */
-    private void refuseLateFounder(BackupSource source, RestoredCluster cluster, Path database)
+    private void refuseIfClusterAlreadyStarted(
+            BackupSource source, RestoredCluster cluster, Path database)
             throws IOException, ToolFailure {
-        List<HistoryChoice.Extent> histories = source.choice().named(/* name= */ "");
+        // An empty name selects all histories.
+        List<HistoryChoice.Candidate> histories = source.histories().named(/* name= */ "");
         ClusterMember self;
         try (Backend backend =
                 Backend.open(
-                        Database.open(context.disk(), database, StoppedReplicas.DATABASE),
+                        Database.open(context.disk(), database, StoppedReplicas.DATABASE_OPTIONS),
                         BackendOptions.DEFAULT)) {
             self = Membership.read(backend).members().get(cluster.memberId());
         }
@@ -127,7 +131,7 @@ record BackupRestore(UtilContext context) {
     }
 
     /** Replays the backup into a new database file, and returns the state that it has reached. */
-    Moment build(BackupSource source, Path database) throws IOException, ToolFailure {
+    Moment buildDatabase(BackupSource source, Path database) throws IOException, ToolFailure {
         try (DatabaseBuilder builder = new DatabaseBuilder(context.disk(), database)) {
             Moment reached = source.replay(builder);
             builder.finish(reached);
@@ -136,7 +140,7 @@ record BackupRestore(UtilContext context) {
     }
 
     /** Turns a database file into a snapshot file, by appending its checksum. */
-    void seal(Path database) throws IOException {
+    void appendChecksum(Path database) throws IOException {
         long bytes;
         try (Database built =
                 Database.open(
@@ -164,8 +168,8 @@ record BackupRestore(UtilContext context) {
         scratch.toFile().deleteOnExit();
         database.toFile().deleteOnExit();
         try {
-            build(source, database);
-            seal(database);
+            buildDatabase(source, database);
+            appendChecksum(database);
             Files.move(database, output);
             context.disk().syncDirectory(folder);
         } finally {

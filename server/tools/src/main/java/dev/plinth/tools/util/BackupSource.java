@@ -64,6 +64,8 @@ final class BackupSource implements BackupReplay.Observer {
     private final Console console;
     private final Clock clock;
     private final ParsedFlags flags;
+
+    /** The directory or S3 bucket that stores the backup. */
     private final Target target;
 
     /**
@@ -75,14 +77,14 @@ final class BackupSource implements BackupReplay.Observer {
     private final Archive archive;
     private final WorkProgress progress;
     private final ProgressLines progressLines;
-    private @Nullable HistoryChoice choice;
+    private @Nullable HistoryChoice histories;
     private @Nullable RestoreGoal goal;
 
     /**
-     * Whether a time after the end of the backup is accepted. That is so for a keyspace, whose
-     * backup ends with its last change if it is idle.
+     * Whether {@code --to-time} may be after the end of the backup. That is allowed for a keyspace,
+     * because the backup of an idle keyspace ends with its last change.
      */
-    private boolean mayBeIdle;
+    private boolean allowsTimeAfterEnd;
 
     private BackupSource(
             UtilContext context,
@@ -101,16 +103,16 @@ final class BackupSource implements BackupReplay.Observer {
     }
 
     /** Opens the backup for the duration of some work. */
-    static void use(
+    static void openAndRun(
             UtilContext context, Map<String, String> environment, ParsedFlags flags, Work work)
             throws ToolFailure {
-        use(context, environment, flags, flags.text("from"), work);
+        openAndRun(context, environment, flags, flags.text("from"), work);
     }
 
     /**
      * Opens the backup at a URL that is derived from {@code --from}, for the duration of some work.
      */
-    static void use(
+    static void openAndRun(
             UtilContext context,
             Map<String, String> environment,
             ParsedFlags flags,
@@ -123,7 +125,7 @@ final class BackupSource implements BackupReplay.Observer {
             Libraries libraries = Libraries.load();
             try (Target target =
                             BackupUrl.open(url, environment, libraries, FileTarget.Reserve.NONE);
-                    WorkProgress progress = WorkProgress.counting(context.console(), "objects")) {
+                    WorkProgress progress = WorkProgress.ofItems(context.console(), "objects")) {
                 errorPrefix = "--key-file: ";
                 String keyFile = flags.text("key-file");
                 KeyFile keys =
@@ -136,7 +138,7 @@ final class BackupSource implements BackupReplay.Observer {
                                 target,
                                 folder -> new Archive(folder, libraries, keys),
                                 progress);
-                source.mayBeIdle = PreparedSnapshot.isOfKeyspace(url);
+                source.allowsTimeAfterEnd = PreparedSnapshot.isKeyspaceUrl(url);
                 work.run(source);
             }
         } catch (IOException | DatabaseException | StoreCorruptedException e) {
@@ -145,8 +147,8 @@ final class BackupSource implements BackupReplay.Observer {
     }
 
     /**
-     * Converts an error, and replaces control characters, because the message may come from an S3
-     * server.
+     * Converts an error to a {@link ToolFailure}. It replaces control characters in the message,
+     * which may come from an S3 server.
      *
      * @param errorPrefix names the flag at fault, or is empty
      */
@@ -160,19 +162,19 @@ final class BackupSource implements BackupReplay.Observer {
     }
 
     /** The histories in the backup. The first call lists them. */
-    HistoryChoice choice() throws IOException {
-        if (choice == null) {
-            choice = new HistoryChoice(archive);
+    HistoryChoice histories() throws IOException {
+        if (histories == null) {
+            histories = new HistoryChoice(archive);
         }
-        return choice;
+        return histories;
     }
 
     /**
      * Makes {@link #replay} refuse a time after the end of a keyspace's backup, because that backup
      * may have missed changes.
      */
-    void distrustEnd() {
-        mayBeIdle = false;
+    void refuseTimeAfterEnd() {
+        allowsTimeAfterEnd = false;
     }
 
     /**
@@ -182,14 +184,15 @@ final class BackupSource implements BackupReplay.Observer {
     Moment replay(BackupReplay.Receiver receiver) throws IOException, ToolFailure {
         RestoreGoal wanted = goal();
         // A time after the end of an idle keyspace's backup is fine, unless it is in the future.
-        boolean acceptsEnd = mayBeIdle && wanted.millis() <= clock.wallMillis();
-        if (acceptsEnd) {
-            choice().allowIdleEnd();
+        boolean goalMayBeAfterEnd = allowsTimeAfterEnd && wanted.millis() <= clock.wallMillis();
+        if (goalMayBeAfterEnd) {
+            histories().allowIdleEnd();
         }
-        HistoryChoice.Extent chosen = choice().choose(flags.text("history"), wanted, this::warn);
+        HistoryChoice.Candidate chosen =
+                histories().choose(flags.text("history"), wanted, this::warn);
         Moment reached = new BackupReplay(archive, chosen.history(), wanted, receiver, this).run();
         endProgress();
-        if (acceptsEnd && chosen.last().millis() < wanted.millis()) {
+        if (goalMayBeAfterEnd && chosen.last().millis() < wanted.millis()) {
             warn(
                     "the keyspace's backup ends before "
                             + wanted
@@ -200,14 +203,14 @@ final class BackupSource implements BackupReplay.Observer {
     }
 
     /** Whether no flag chooses a history or a moment. */
-    boolean isNewest() throws ToolFailure {
+    boolean wantsNewestState() throws ToolFailure {
         return goal().equals(RestoreGoal.NEWEST) && flags.text("history").isEmpty();
     }
 
     /**
-     * Returns the source of the keyspaces for a restored state of the main store. Each store has
-     * its own revisions, so with {@code --to-revision} the keyspaces are restored to the time of
-     * that revision.
+     * Returns the source from which to restore the keyspaces, once the main store has been restored
+     * to {@code reached}. Each store has its own revisions. So with {@code --to-revision}, the
+     * keyspaces are restored to the time at which the main store had that revision.
      */
     KeyspaceSource keyspaces(Disk disk, Moment reached) throws IOException, ToolFailure {
         RestoreGoal wanted =
@@ -223,8 +226,8 @@ final class BackupSource implements BackupReplay.Observer {
                 archiveOpener,
                 wanted,
                 reached,
-                BackupKeyspaces.gapEndMillis(choice(), goal(), reached),
-                /* fromFlags= */ shownUrl()
+                BackupKeyspaces.gapEndMillis(histories(), goal(), reached),
+                /* backupSourceFlags= */ redactedUrl()
                         + (keyFile.isEmpty() ? "" : " --key-file " + keyFile)
                         + " [--to-revision REVISION] [--history HISTORY]");
     }
@@ -232,7 +235,7 @@ final class BackupSource implements BackupReplay.Observer {
     /**
      * Returns {@code --from} for messages, without the URL's parameters, which may contain secrets.
      */
-    String shownUrl() {
+    String redactedUrl() {
         return flags.text("from").replaceFirst("(?s)\\?.*", "?...");
     }
 
@@ -249,12 +252,12 @@ final class BackupSource implements BackupReplay.Observer {
 
     private RestoreGoal readGoal() throws ToolFailure {
         if (flags.isGiven("to-revision") && flags.isGiven("to-time")) {
-            throw ToolFailure.arguments("give either --to-revision or --to-time");
+            throw ToolFailure.badArguments("give either --to-revision or --to-time");
         }
         if (flags.isGiven("to-revision")) {
             long revision = flags.number("to-revision");
             if (revision < 1 || revision == RestoreGoal.ANY) {
-                throw ToolFailure.arguments("--to-revision must be a revision, from 1 on");
+                throw ToolFailure.badArguments("--to-revision must be a revision, from 1 on");
             }
             return new RestoreGoal(revision, RestoreGoal.ANY);
         }
@@ -268,7 +271,7 @@ final class BackupSource implements BackupReplay.Observer {
                     RestoreGoal.ANY,
                     TimeText.parse(text, now, ZoneId.systemDefault()).toEpochMilli());
         } catch (IllegalArgumentException e) {
-            throw ToolFailure.arguments("--to-time \"" + text + "\": " + e.getMessage());
+            throw ToolFailure.badArguments("--to-time \"" + text + "\": " + e.getMessage());
         }
     }
 

@@ -58,7 +58,7 @@ record CertsCommand(UtilContext context, Map<String, String> environment) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         List<Finding> findings =
-                CertificateAudit.of(
+                CertificateAudit.run(
                         config(flags.arguments()),
                         () -> Instant.ofEpochMilli(context.clock().wallMillis()),
                         context.log());
@@ -83,7 +83,7 @@ record CertsCommand(UtilContext context, Map<String, String> environment) {
         try {
             FlagParser.Result parsed = new FlagParser(FlagTable.standard()).parse(words);
             if (!parsed.rest().isEmpty()) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "\"" + parsed.rest().getFirst() + "\" is not a valid flag");
             }
             FlagValues values = parsed.values();
@@ -94,7 +94,7 @@ record CertsCommand(UtilContext context, Map<String, String> environment) {
             } else {
                 values = ConfigFile.read(context.read(file), values.table());
             }
-            return ConfigRules.conclude(values);
+            return ConfigRules.buildConfig(values);
         } catch (FlagException | ConfigException e) {
             throw ToolFailure.of(e);
         }

@@ -27,7 +27,7 @@ import java.nio.file.Path;
 /** The commands {@code defrag} and {@code hashkv}, for the database of a stopped member. */
 record DatabaseCommands(UtilContext context) {
     /** Returns the path of the database file in a data directory. */
-    static Path database(Path data) {
+    static Path databaseFile(Path data) {
         return data.resolve("member").resolve("snap").resolve("db");
     }
 
@@ -46,51 +46,52 @@ record DatabaseCommands(UtilContext context) {
     }
 
     private void runDefrag(ParsedFlags flags) throws ToolFailure {
-        String name = flags.text("data-dir");
-        Path file = database(context.dataDir(name));
+        String dataDir = flags.text("data-dir");
+        Path file = databaseFile(context.dataDir(dataDir));
         String reason;
         if (!Files.exists(file)) {
             reason = FileErrors.text("stat", file, new NoSuchFileException(file.toString()));
         } else {
             try {
-                rewrite(file, flags);
+                defragmentAndLog(file, flags);
                 // If the directory has keyspaces, print that they were left out.
-                MainStoreNote.ofDirectory(context.dataDir(name), context.console(), "--data-dir");
+                MainStoreNote.printForDataDirectory(
+                        context.dataDir(dataDir), context.console(), "--data-dir");
                 return;
             } catch (DatabaseException | IOException e) {
                 reason = String.valueOf(e.getMessage());
             }
         }
-        throw ToolFailure.error("Failed to defragment etcd data[" + name + "] (" + reason + ")");
+        throw ToolFailure.error("Failed to defragment etcd data[" + dataDir + "] (" + reason + ")");
     }
 
-    private void rewrite(Path file, ParsedFlags flags) throws IOException {
+    private void defragmentAndLog(Path file, ParsedFlags flags) throws IOException {
         long beginNanos = context.clock().monotonicNanos();
-        long before = Files.size(file);
+        long bytesBefore = Files.size(file);
         context.log()
                 .info(
                         "defragmenting",
                         "path",
                         file.toString(),
                         "current-db-size-bytes",
-                        before,
+                        bytesBefore,
                         "current-db-size",
-                        ByteSizes.text(before));
+                        ByteSizes.text(bytesBefore));
         try (WorkProgress progress = WorkProgress.ofBytes(context.console(), "defrag")) {
-            context.rewrite(file, flags, progress::update);
+            context.defragment(file, flags, progress::update);
         }
-        long after = Files.size(file);
+        long bytesAfter = Files.size(file);
         context.log()
                 .info(
                         "finished defragmenting directory",
                         "path",
                         file.toString(),
                         "current-db-size-bytes-diff",
-                        after - before,
+                        bytesAfter - bytesBefore,
                         "current-db-size-bytes",
-                        after,
+                        bytesAfter,
                         "current-db-size",
-                        ByteSizes.text(after),
+                        ByteSizes.text(bytesAfter),
                         "took",
                         GoDuration.format(context.clock().monotonicNanos() - beginNanos));
     }
@@ -105,7 +106,7 @@ record DatabaseCommands(UtilContext context) {
 
     private void runHashKv(ParsedFlags flags) throws ToolFailure {
         Path file = context.requireFile(flags.onlyArgument("hashkv requires exactly one argument"));
-        // The store would take an empty file for a new database.
+        // Reject an empty file, because the store would open it as a new database.
         if (Files.isDirectory(file) || file.toFile().length() == 0) {
             throw ToolFailure.error(
                     file
@@ -124,9 +125,9 @@ record DatabaseCommands(UtilContext context) {
             folder.toFile().deleteOnExit();
             copy.toFile().deleteOnExit();
             try {
-                SnapshotCopy.copy(file, copy, /* skipsCheck= */ true, context.console());
+                SnapshotCopy.copy(file, copy, /* skipsHashCheck= */ true, context.console());
                 // Check the pages of the copy, if the original has page checksums beside it.
-                CopiedChecksums.require(context.disk(), file, copy);
+                DatabaseCopyVerifier.verifyPages(context.disk(), file, copy);
                 result = hash(copy, flags);
             } catch (ToolFailure e) {
                 // Name the user's file in the message, not the copy.
@@ -141,10 +142,11 @@ record DatabaseCommands(UtilContext context) {
         // Each value has three names: for a table, for --write-out=fields, and for JSON.
         context.print(
                 flags,
-                new Report()
-                        .number("hash", "Hash", "hash", result.hash())
-                        .number("hash revision", "Hash revision", "hashRevision", result.revision())
-                        .number(
+                new CommandReport()
+                        .addNumber("hash", "Hash", "hash", result.hash())
+                        .addNumber(
+                                "hash revision", "Hash revision", "hashRevision", result.revision())
+                        .addNumber(
                                 "compact revision",
                                 "Compact revision",
                                 "compactRevision",
@@ -152,9 +154,9 @@ record DatabaseCommands(UtilContext context) {
     }
 
     /**
-     * Chooses the folder for the temporary copy. It prefers TMPDIR, which users set to make room
-     * but Java itself ignores. If Java's own folder is read-only, as in some containers, it takes
-     * the folder of the file.
+     * Chooses the folder for the temporary copy. The first choice is TMPDIR, which Java itself
+     * ignores, because users set it to a disk with enough room. The second is Java's temporary
+     * folder. If that is read-only, as in some containers, this returns the folder of the file.
      */
     private static Path temporaryFolder(Path file) {
         String chosen = System.getenv().getOrDefault("TMPDIR", "");

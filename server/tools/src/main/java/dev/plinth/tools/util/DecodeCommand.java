@@ -39,15 +39,15 @@ record DecodeCommand(UtilContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("decode accepts no arguments");
-        String output = flags.text("output");
-        if (!output.equals("json") && !output.equals("proto")) {
+        String format = flags.text("output");
+        if (!format.equals("json") && !format.equals("proto")) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
         }
         try {
             if (flags.isOn("batch-process")) {
-                decodeLines(output);
+                decodeLines(format);
             } else {
-                printValue(input(flags.text("file")), output);
+                printValue(input(flags.text("file")), format);
             }
         } catch (UndecodableException | IOException e) {
             throw ToolFailure.of(e);
@@ -66,16 +66,16 @@ record DecodeCommand(UtilContext context) {
         return hasNewline ? Arrays.copyOf(bytes, bytes.length - 1) : bytes;
     }
 
-    private void printValue(byte[] value, String output) throws UndecodableException {
-        if (output.equals("proto")) {
+    private void printValue(byte[] value, String format) throws UndecodableException {
+        if (format.equals("proto")) {
             context.console().write(KubernetesValue.raw(value));
         } else {
-            context.console().println(KubernetesValue.json(value));
+            context.console().println(KubernetesValue.toJson(value));
         }
     }
 
     /** Decodes all lines. It reports those that cannot be decoded, and continues. */
-    private void decodeLines(String output) throws IOException, ToolFailure {
+    private void decodeLines(String format) throws IOException, ToolFailure {
         InputLines lines = new InputLines(context.console().in());
         boolean isFailed = false;
         for (String line = lines.next(); line != null; line = lines.next()) {
@@ -84,7 +84,7 @@ record DecodeCommand(UtilContext context) {
             try {
                 byte[] value = Base64.getDecoder().decode(line.substring(comma + 1).strip());
                 context.console().println(key);
-                printValue(value, output);
+                printValue(value, format);
             } catch (UndecodableException | IllegalArgumentException e) {
                 context.console().error(key + ": " + e.getMessage());
                 isFailed = true;

@@ -20,8 +20,8 @@ import java.util.Map;
 
 /**
  * Finds the oldest etcd release that knows all requests in a write-ahead log, for {@code plinth
- * util migrate}. In the protocol, each message, field and value is marked with the release that
- * introduced it.
+ * util migrate}. etcd's {@code .proto} files mark each message, field and enum value with the
+ * release that introduced it.
  */
 final class EntryVersions {
     /** The release of everything that has no mark. */
@@ -37,7 +37,7 @@ final class EntryVersions {
      */
     static StorageVersion requiredByLog(Disk disk, Path folder, WorkProgress progress)
             throws IOException {
-        StorageVersion newest = UNMARKED;
+        StorageVersion required = UNMARKED;
         List<LogEntry> entries = MemberLog.read(disk, folder).entries();
         long done = 0;
         for (LogEntry logged : entries) {
@@ -47,26 +47,26 @@ final class EntryVersions {
                 if (entry.type() == EntryType.NORMAL && entry.data().length() > 0) {
                     InternalRaftRequest request =
                             InternalRaftRequest.parseFrom(entry.data().toArray());
-                    newest = max(newest, of(request));
+                    required = max(required, requiredByMessage(request));
                 }
             } catch (RaftDecodeException | InvalidProtocolBufferException e) {
                 throw new IOException(
                         folder + ": entry " + logged.index() + ": " + e.getMessage(), e);
             }
         }
-        return newest;
+        return required;
     }
 
-    private static StorageVersion of(Message message) {
-        StorageVersion newest =
+    private static StorageVersion requiredByMessage(Message message) {
+        StorageVersion required =
                 parse(
                         message.getDescriptorForType()
                                 .getOptions()
                                 .getExtension(VersionProto.etcdVersionMsg));
         for (Map.Entry<FieldDescriptor, Object> field : message.getAllFields().entrySet()) {
-            newest =
+            required =
                     max(
-                            newest,
+                            required,
                             parse(
                                     field.getKey()
                                             .getOptions()
@@ -74,15 +74,15 @@ final class EntryVersions {
             List<?> values =
                     field.getValue() instanceof List<?> list ? list : List.of(field.getValue());
             for (Object value : values) {
-                newest = max(newest, ofValue(value));
+                required = max(required, requiredByValue(value));
             }
         }
-        return newest;
+        return required;
     }
 
-    private static StorageVersion ofValue(Object value) {
+    private static StorageVersion requiredByValue(Object value) {
         return switch (value) {
-            case Message inner -> of(inner);
+            case Message inner -> requiredByMessage(inner);
             case EnumValueDescriptor constant ->
                     max(
                             parse(

@@ -12,10 +12,10 @@ import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.server.state.storage.RestoredMember;
+import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.tools.backup.KeyspaceSource;
-import dev.plinth.tools.backup.KeyspaceSource.LackingException;
+import dev.plinth.tools.backup.KeyspaceSource.MissingDataException;
 import dev.plinth.tools.backup.KeyspaceSource.State;
 import dev.plinth.tools.backup.RevisionBump;
 import java.io.IOException;
@@ -61,13 +61,13 @@ final class KeyspaceRestore {
      * What all members must restore in the same way.
      *
      * @param main the state of the main store
-     * @param bump by how much each store's revision is raised
+     * @param revisionBump by how much each store's revision is raised
      * @param version the cluster version with which the keyspaces' raft groups begin
      */
-    record Plan(RestoredCluster cluster, State main, long bump, CompatVersion version) {
+    record Plan(RestoredCluster cluster, State main, long revisionBump, CompatVersion version) {
         /** Describes the plan. The new cluster IDs are computed from a hash of this text. */
         private String text() {
-            return MemberIds.text(cluster.clusterId()) + " " + main.text() + " " + bump;
+            return MemberIds.text(cluster.clusterId()) + " " + main.text() + " " + revisionBump;
         }
     }
 
@@ -77,8 +77,8 @@ final class KeyspaceRestore {
      * @param newClusterIdsByOld the new cluster IDs of the restored keyspaces, by their old ones
      * @param clusterId the new cluster ID of the main store
      * @param missing the names of the keyspaces that could not be restored
-     * @param furthestBehindClients the state of the store that lacks the most revisions that its
-     *     clients have seen
+     * @param furthestBehindClients the state of the store that has lost the most revisions,
+     *     compared with the highest revision that its clients have seen
      */
     record Result(
             SortedMap<Long, Long> newClusterIdsByOld,
@@ -105,7 +105,8 @@ final class KeyspaceRestore {
      * The replicas that earlier attempts at this restore have left, by the keyspace's name. The map
      * does not change once the threads run.
      */
-    private final Map<String, List<StoppedReplicas.Found>> earlierReplicas = new HashMap<>();
+    private final Map<String, List<StoppedReplicas.ReplicaDirectory>> earlierReplicas =
+            new HashMap<>();
 
     /**
      * Prepares the restore.
@@ -136,7 +137,7 @@ final class KeyspaceRestore {
         Set<String> known = all.stream().map(Keyspace::name).collect(Collectors.toSet());
         for (String name : skipped) {
             if (!known.contains(name)) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "--skip-keyspace: the cluster had no keyspace " + SafeText.of(name));
             }
             context.console()
@@ -151,7 +152,7 @@ final class KeyspaceRestore {
         for (Outcome outcome : restoreAll(chosen)) {
             if (outcome.whyMissing() == null) {
                 newClusterIdsByOld.put(outcome.keyspace().clusterId(), outcome.clusterId());
-                furthestBehindClients = furthestBehindClients.worse(outcome.state());
+                furthestBehindClients = furthestBehindClients.worseOf(outcome.state());
             } else {
                 missing.add(outcome.keyspace().name());
             }
@@ -172,12 +173,13 @@ final class KeyspaceRestore {
      */
     private void keepOnlyEarlierReplicasOf(List<Keyspace> chosen) throws IOException {
         chosen.forEach(each -> earlierReplicas.put(each.name(), new ArrayList<>()));
-        for (StoppedReplicas.Found found : replicas.list()) {
-            List<StoppedReplicas.Found> ofName = earlierReplicas.get(found.name());
-            if (ofName == null) {
+        for (StoppedReplicas.ReplicaDirectory found : replicas.list()) {
+            List<StoppedReplicas.ReplicaDirectory> replicasOfKeyspace =
+                    earlierReplicas.get(found.name());
+            if (replicasOfKeyspace == null) {
                 replicas.delete(found);
             } else {
-                ofName.add(found);
+                replicasOfKeyspace.add(found);
             }
         }
     }
@@ -186,8 +188,8 @@ final class KeyspaceRestore {
      * Deletes what earlier attempts have made of a keyspace, except for the replica with the
      * cluster ID {@code keptId}. {@code NO_ID} keeps none.
      */
-    private void deleteEarlier(Keyspace keyspace, long keptId) throws IOException {
-        for (StoppedReplicas.Found found :
+    private void deleteEarlierReplicas(Keyspace keyspace, long keptId) throws IOException {
+        for (StoppedReplicas.ReplicaDirectory found :
                 earlierReplicas.getOrDefault(keyspace.name(), List.of())) {
             if (found.clusterId() != keptId) {
                 replicas.delete(found);
@@ -197,14 +199,14 @@ final class KeyspaceRestore {
 
     private List<Outcome> restoreAll(List<Keyspace> keyspaces) throws IOException, ToolFailure {
         List<Outcome> outcomes = new ArrayList<>();
-        AtomicBoolean hasEnded = new AtomicBoolean();
+        AtomicBoolean isCancelled = new AtomicBoolean();
         try (ExecutorService threads = Executors.newFixedThreadPool(THREADS)) {
             CompletionService<Optional<Outcome>> completions =
                     new ExecutorCompletionService<>(threads);
             for (Keyspace each : keyspaces) {
                 var _ =
                         completions.submit(() ->
-                                hasEnded.get() ? Optional.empty() : Optional.of(restore(each)));
+                                isCancelled.get() ? Optional.empty() : Optional.of(restore(each)));
             }
             try {
                 while (outcomes.size() < keyspaces.size()) {
@@ -213,7 +215,7 @@ final class KeyspaceRestore {
                 }
             } finally {
                 // After a failure, the tasks that have not begun do nothing.
-                hasEnded.set(true);
+                isCancelled.set(true);
             }
         } catch (ExecutionException e) {
             if (e.getCause() instanceof ToolFailure failure) {
@@ -227,7 +229,7 @@ final class KeyspaceRestore {
         return outcomes;
     }
 
-    private void printOutcome(Outcome outcome, String count) {
+    private void printOutcome(Outcome outcome, String progressText) {
         boolean isRestored = outcome.whyMissing() == null;
         context.console()
                 .error(
@@ -235,7 +237,7 @@ final class KeyspaceRestore {
                                 .formatted(
                                         isRestored ? "restored" : "cannot restore",
                                         outcome.keyspace().name(),
-                                        count,
+                                        progressText,
                                         isRestored
                                                 ? outcome.state().text()
                                                 : outcome.whyMissing()));
@@ -246,8 +248,8 @@ final class KeyspaceRestore {
         try {
             try {
                 return restore(keyspace, source.find(keyspace), database);
-            } catch (LackingException e) {
-                deleteEarlier(keyspace, NO_ID);
+            } catch (MissingDataException e) {
+                deleteEarlierReplicas(keyspace, NO_ID);
                 return new Outcome(keyspace, NO_ID, State.of(""), String.valueOf(e.getMessage()));
             } finally {
                 Files.deleteIfExists(database);
@@ -262,33 +264,37 @@ final class KeyspaceRestore {
         }
     }
 
-    private Outcome restore(Keyspace keyspace, KeyspaceSource.Part part, Path database)
-            throws IOException, LackingException {
+    private Outcome restore(Keyspace keyspace, KeyspaceSource.KeyspaceData data, Path database)
+            throws IOException, MissingDataException {
         String name = keyspace.name();
         long memberId = plan.cluster().memberId();
-        // The note records which state was restored. If an earlier attempt has restored the same
-        // content, and its replica exists, nothing has to be read again.
-        Path note = scratch.resolve(name + ".note");
-        String contentKey = part.key() + " " + plan.version();
-        State noted = readNote(note, contentKey);
-        if (noted != null && replicas.has(name, newClusterId(keyspace, noted), memberId)) {
-            deleteEarlier(keyspace, newClusterId(keyspace, noted));
+        // The marker file records which state was restored. If an earlier attempt has restored the
+        // same content, and its replica exists, nothing has to be read again.
+        Path markerFile = scratch.resolve(name + ".note");
+        String contentKey = data.contentId() + " " + plan.version();
+        State earlierState = readMarker(markerFile, contentKey);
+        if (earlierState != null
+                && replicas.hasReplica(name, newClusterId(keyspace, earlierState), memberId)) {
+            deleteEarlierReplicas(keyspace, newClusterId(keyspace, earlierState));
             return new Outcome(
-                    keyspace, newClusterId(keyspace, noted), noted, /* whyMissing= */ null);
+                    keyspace,
+                    newClusterId(keyspace, earlierState),
+                    earlierState,
+                    /* whyMissing= */ null);
         }
         // Delete the replicas of earlier attempts first, because the disk may not have room for
         // them and the new one.
-        deleteEarlier(keyspace, NO_ID);
+        deleteEarlierReplicas(keyspace, NO_ID);
         Files.deleteIfExists(database);
-        State state = part.writeTo(database);
-        if (plan.bump() > 0) {
+        State state = data.writeTo(database);
+        if (plan.revisionBump() > 0) {
             var _ =
                     RevisionBump.apply(
-                            context.disk(), database, /* seenRevision= */ 0, plan.bump());
+                            context.disk(), database, /* seenRevision= */ 0, plan.revisionBump());
         }
         // The last line shows that the three before it are complete.
         Files.write(
-                note,
+                markerFile,
                 List.of(
                         contentKey,
                         state.text(),
@@ -300,26 +306,26 @@ final class KeyspaceRestore {
                 name,
                 new WalMetadata(memberId, clusterId),
                 database,
-                new StoppedReplicas.Start(
+                new StoppedReplicas.InitialState(
                         members,
                         /* index= */ members.members().size(),
-                        RestoredMember.TERM,
+                        InitialLogFiles.TERM,
                         plan.version()));
         return new Outcome(keyspace, clusterId, state, /* whyMissing= */ null);
     }
 
     /**
-     * Reads the note in which an interrupted restore has recorded the state of a keyspace. Returns
-     * null if there is no complete note, or if it is for other content than {@code contentKey}
-     * identifies.
+     * Reads the marker file in which an interrupted restore has recorded the state of a keyspace.
+     * Returns null if the file is missing or incomplete, or has another {@code contentKey}.
      */
-    private static @Nullable State readNote(Path note, String contentKey) throws IOException {
+    private static @Nullable State readMarker(Path markerFile, String contentKey)
+            throws IOException {
         List<String> lines =
-                Files.exists(note)
-                        ? new String(Files.readAllBytes(note), UTF_8).lines().toList()
+                Files.exists(markerFile)
+                        ? new String(Files.readAllBytes(markerFile), UTF_8).lines().toList()
                         : List.of();
-        // A note is not synced, so it may be cut short. The caller trusts it only if it also finds
-        // the replica whose ID follows from the noted state.
+        // The file is not synced, so it may be cut short. The caller trusts it only if a replica
+        // exists whose cluster ID follows from the recorded state.
         if (lines.size() != 4
                 || !lines.getFirst().equals(contentKey)
                 || !lines.get(2).matches("\\d{1,19} \\d{1,19}")) {

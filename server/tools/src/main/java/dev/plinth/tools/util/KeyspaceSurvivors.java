@@ -26,28 +26,28 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares the replicas of keyspaces in the data directories that are left of a cluster, for {@code
- * plinth util recover}. Each keyspace has its own log, so its newest replica may be on another
- * member than the newest main store.
+ * For {@code plinth util recover}, finds the newest replica of each keyspace in a cluster's
+ * surviving data directories, and copies it to the member that restarts the cluster. Each keyspace
+ * has its own log, so its newest replica may be on another member than the newest main store.
  */
 final class KeyspaceSurvivors {
     /**
      * A replica whose files are intact.
      *
      * @param memberDir the data directory of the member that has it
-     * @param log the folder of its write-ahead log
+     * @param walDir the folder of its write-ahead log
      * @param survivor where its log ends, and the members of its raft group
      */
-    record Copy(String memberDir, Path log, Survivor survivor) {}
+    record IntactReplica(String memberDir, Path walDir, Survivor survivor) {}
 
     /**
      * The raft group of one keyspace.
      *
-     * @param copies its intact replicas, the newest first; empty if all are damaged
+     * @param intactReplicas its intact replicas, the newest first; empty if all are damaged
      */
-    record Group(String name, long clusterId, List<Copy> copies) {
-        Copy newest() {
-            return copies.getFirst();
+    record Group(String name, long clusterId, List<IntactReplica> intactReplicas) {
+        IntactReplica newest() {
+            return intactReplicas.getFirst();
         }
 
         /**
@@ -55,20 +55,23 @@ final class KeyspaceSurvivors {
          */
         boolean isNewestIn(String memberDir) {
             Survivor best = newest().survivor();
-            return copies.stream()
+            return intactReplicas.stream()
                     .anyMatch(each ->
                             each.memberDir().equals(memberDir)
                                     && each.survivor().lastTerm() == best.lastTerm()
                                     && each.survivor().lastIndex() == best.lastIndex());
         }
 
-        /** Whether the voters whose logs are missing could have acknowledged a write alone. */
+        /**
+         * Whether the voters whose logs are missing form a majority, which could have acknowledged
+         * a write without the others.
+         */
         boolean mayHaveLostWrites() {
-            return 2 * (voters().size() - presentVoters()) > voters().size();
+            return 2 * (voters().size() - intactVoterCount()) > voters().size();
         }
 
         boolean hasQuorum() {
-            return 2 * presentVoters() > voters().size();
+            return 2 * intactVoterCount() > voters().size();
         }
 
         private List<Long> voters() {
@@ -78,11 +81,11 @@ final class KeyspaceSurvivors {
                     .toList();
         }
 
-        /** The number of voters whose whole log is among the copies. */
-        private long presentVoters() {
-            return copies.stream()
-                    .map(Copy::survivor)
-                    .filter(each -> !each.hasLostLog())
+        /** The number of voters that have an intact replica with its whole log. */
+        private long intactVoterCount() {
+            return intactReplicas.stream()
+                    .map(IntactReplica::survivor)
+                    .filter(each -> !each.hasIncompleteLog())
                     .map(Survivor::memberId)
                     .distinct()
                     .filter(voters()::contains)
@@ -102,20 +105,23 @@ final class KeyspaceSurvivors {
      * even if the member's main store is damaged.
      */
     void add(String memberDir, @Nullable String walDir) throws IOException {
-        StoppedReplicas replicas = replicas(memberDir, walDir);
-        for (StoppedReplicas.Found found : replicas.list()) {
+        StoppedReplicas replicas = replicasIn(memberDir, walDir);
+        for (StoppedReplicas.ReplicaDirectory found : replicas.list()) {
             Group group =
                     groups.computeIfAbsent(
                             found.clusterId(),
                             id -> new Group(found.name(), id, new ArrayList<>()));
             StoppedStore files =
-                    new StoppedStore(context, found.directory(), replicas.logOf(found.directory()));
+                    new StoppedStore(
+                            context, found.directory(), replicas.walDirOf(found.directory()));
             try {
-                group.copies().add(new Copy(memberDir, files.log(), files.survey()));
-                group.copies()
+                group.intactReplicas()
+                        .add(new IntactReplica(memberDir, files.logFolder(), files.inspect()));
+                group.intactReplicas()
                         .sort(
                                 Comparator.comparing(
-                                        Copy::survivor, RecoveryAdvice.OLDEST_FIRST.reversed()));
+                                        IntactReplica::survivor,
+                                        RecoveryAdvice.OLDEST_FIRST.reversed()));
             } catch (IOException e) {
                 context.console()
                         .println(
@@ -126,7 +132,7 @@ final class KeyspaceSurvivors {
         }
     }
 
-    private StoppedReplicas replicas(String memberDir, @Nullable String walDir) {
+    private StoppedReplicas replicasIn(String memberDir, @Nullable String walDir) {
         return new StoppedReplicas(
                 context.disk(),
                 context.clock(),
@@ -147,8 +153,8 @@ final class KeyspaceSurvivors {
      *
      * @param main that member's main store
      */
-    void collectInto(Survivor main) throws IOException, ToolFailure {
-        StoppedReplicas replicas = replicas(main.dataDir(), main.walDir());
+    void copyNewestInto(Survivor main) throws IOException, ToolFailure {
+        StoppedReplicas replicas = replicasIn(main.dataDir(), main.walDir());
         ClusterMember self =
                 main.members().stream()
                         .filter(each -> each.id() == main.memberId())
@@ -156,21 +162,22 @@ final class KeyspaceSurvivors {
                         .orElseThrow(() ->
                                 ToolFailure.error(
                                         "the cluster has removed the member of " + main.dataDir()));
-        // This temporary file has a name that the member removes at its start, should it be left.
+        // If this temporary file is left behind, the member recognizes its name, and removes it at
+        // its start.
         Path database =
-                DatabaseCommands.database(context.path(main.dataDir()))
+                DatabaseCommands.databaseFile(context.path(main.dataDir()))
                         .resolveSibling("tmp.keyspace");
         for (Group group : groups()) {
-            if (group.copies().isEmpty() || group.isNewestIn(main.dataDir())) {
+            if (group.intactReplicas().isEmpty() || group.isNewestIn(main.dataDir())) {
                 continue;
             }
-            Copy source = group.newest();
+            IntactReplica source = group.newest();
             Files.deleteIfExists(database);
             long revision =
-                    new StoppedStore(context, Path.of(source.survivor().dataDir()), source.log())
+                    new StoppedStore(context, Path.of(source.survivor().dataDir()), source.walDir())
                             .copyTo(database)
                             .revision();
-            long id = ReplicaIds.next(latestId(group, self.id(), replicas));
+            long id = ReplicaIds.next(latestReplicaId(group, self.id(), replicas));
             NavigableMap<Long, ClusterMember> soleMember = new TreeMap<>(Long::compareUnsigned);
             soleMember.put(
                     id,
@@ -188,10 +195,10 @@ final class KeyspaceSurvivors {
                     group.name(),
                     new WalMetadata(id, group.clusterId()),
                     database,
-                    new StoppedReplicas.Start(
+                    new StoppedReplicas.InitialState(
                             new ClusterView(
                                     soleMember,
-                                    /* removed= */ Set.of(),
+                                    /* removedIds= */ Set.of(),
                                     /* version= */ null,
                                     /* downgradeTarget= */ null),
                             source.survivor().lastIndex() + 1,
@@ -208,23 +215,23 @@ final class KeyspaceSurvivors {
     }
 
     /**
-     * Returns the newest replica ID that a member is known to have had in a keyspace. The new
-     * replica needs a later one, because a member does not run a replica whose ID is older than one
-     * that it has had. A member's first replica has the member's own ID, and each later one the
-     * next generation of it.
+     * Returns the newest replica ID that a member is known to have had in a keyspace. A member's
+     * first replica has the member's own ID, and each replacement has the next generation of that
+     * ID. The new replica needs a later generation, because a member never goes back to an older
+     * ID.
      */
-    private static long latestId(Group group, long memberId, StoppedReplicas replicas)
+    private static long latestReplicaId(Group group, long memberId, StoppedReplicas replicas)
             throws IOException {
         List<Long> ids = new ArrayList<>(List.of(memberId));
-        group.copies()
+        group.intactReplicas()
                 .forEach(copy -> copy.survivor().members().forEach(each -> ids.add(each.id())));
-        for (StoppedReplicas.Found found : replicas.list()) {
+        for (StoppedReplicas.ReplicaDirectory found : replicas.list()) {
             if (found.clusterId() == group.clusterId()) {
-                replicas.replicaIn(found.directory()).ifPresent(ids::add);
+                replicas.replicaIdIn(found.directory()).ifPresent(ids::add);
             }
         }
         return ids.stream()
-                .filter(id -> ReplicaIds.isOn(id, memberId))
+                .filter(id -> ReplicaIds.isOnMember(id, memberId))
                 .max(Comparator.comparingInt(id -> ReplicaIds.generation(id, memberId)))
                 .orElseThrow();
     }
@@ -235,10 +242,11 @@ final class KeyspaceSurvivors {
      */
     private CompatVersion versionOf(Path database) {
         // This only reads, but clusterVersion takes a write transaction.
-        try (Database opened = Database.open(context.disk(), database, StoppedReplicas.DATABASE);
-                WriteTransaction read = opened.beginWrite()) {
+        try (Database opened =
+                        Database.open(context.disk(), database, StoppedReplicas.DATABASE_OPTIONS);
+                WriteTransaction transaction = opened.beginWrite()) {
             return Objects.requireNonNullElse(
-                    CompatVersion.ofCluster(RestoredDatabase.clusterVersion(read)),
+                    CompatVersion.ofCluster(RestoredDatabase.clusterVersion(transaction)),
                     CompatVersion.V3_5);
         }
     }

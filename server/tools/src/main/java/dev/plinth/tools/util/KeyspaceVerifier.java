@@ -34,9 +34,9 @@ record KeyspaceVerifier(BackupSource source, Console console) {
     /** Reads all objects of each keyspace, and returns the names of those that have a fault. */
     List<String> run() throws IOException {
         List<String> folders = source.archive().keyspaces();
-        Map<String, String> wanted = expectedKeyspaces(folders);
+        Map<String, String> expected = expectedKeyspaces(folders);
         List<String> faulty = new ArrayList<>();
-        wanted.forEach((name, clusterId) -> {
+        expected.forEach((name, clusterId) -> {
             List<String> problems = problems(name, clusterId);
             problems.forEach(
                     problem -> source.warn(SafeText.of("keyspace " + name + ": " + problem)));
@@ -44,20 +44,21 @@ record KeyspaceVerifier(BackupSource source, Console console) {
                 faulty.add(SafeText.of(name));
             }
         });
-        if (!wanted.isEmpty()) {
+        if (!expected.isEmpty()) {
             console.error(
-                    (wanted.size() - faulty.size())
+                    (expected.size() - faulty.size())
                             + " of "
-                            + wanted.size()
+                            + expected.size()
                             + " keyspaces have an intact backup.");
         }
-        List<String> unlisted = folders.stream().filter(name -> !wanted.containsKey(name)).toList();
+        List<String> unlisted =
+                folders.stream().filter(name -> !expected.containsKey(name)).toList();
         if (!unlisted.isEmpty()) {
             console.error(
                     "Note: this leaves out keyspaces that the main store's backup does not list, such as deleted ones: "
                             + SafeText.of(String.join(", ", unlisted))
                             + ". "
-                            + BackupSurvey.ONE_KEYSPACE_ADVICE);
+                            + BackupInspector.ONE_KEYSPACE_ADVICE);
         }
         return faulty;
     }
@@ -67,11 +68,11 @@ record KeyspaceVerifier(BackupSource source, Console console) {
      * store's backup cannot be read, it returns the folders' names with empty IDs.
      */
     private Map<String, String> expectedKeyspaces(List<String> folders) {
-        Map<String, String> wanted = new TreeMap<>();
+        Map<String, String> expected = new TreeMap<>();
         try {
             CatalogCollector collector = new CatalogCollector();
-            HistoryChoice.Extent newest =
-                    source.choice()
+            HistoryChoice.Candidate newest =
+                    source.histories()
                             .choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
             // The collector is both the receiver of the rows and the observer of the replay.
             var _ =
@@ -82,9 +83,9 @@ record KeyspaceVerifier(BackupSource source, Console console) {
                                     collector,
                                     collector)
                             .run();
-            for (Keyspace each : CatalogStore.catalogOf(collector.found).keyspaces()) {
+            for (Keyspace each : CatalogStore.catalogOf(collector.catalogRows).keyspaces()) {
                 if (each.state() == Keyspace.State.ACTIVE) {
-                    wanted.put(each.name(), MemberIds.text(each.clusterId()));
+                    expected.put(each.name(), MemberIds.text(each.clusterId()));
                 }
             }
         } catch (IOException e) {
@@ -93,16 +94,16 @@ record KeyspaceVerifier(BackupSource source, Console console) {
                         "cannot read the list of keyspaces, so one without a folder goes unnoticed: "
                                 + SafeText.of(Failures.text(e)));
             }
-            folders.forEach(name -> wanted.put(name, ""));
+            folders.forEach(name -> expected.put(name, ""));
         }
-        return wanted;
+        return expected;
     }
 
     /**
      * Reads all objects in a keyspace's backup, and returns the problems.
      *
-     * @param clusterId selects the histories of this keyspace among others of its name; empty for
-     *     all
+     * @param clusterId tells this keyspace from others that have had the same name; empty to check
+     *     the histories of all of them
      */
     private List<String> problems(String name, String clusterId) {
         List<String> problems = new ArrayList<>();
@@ -110,15 +111,16 @@ record KeyspaceVerifier(BackupSource source, Console console) {
             Archive archive = source.archive().ofKeyspace(name);
             HistoryChoice choice = new HistoryChoice(archive);
             if (!clusterId.isEmpty()) {
-                choice.keepKeyspace(clusterId);
+                choice.restrictToKeyspace(clusterId);
                 // This throws if the newest state cannot be chosen for a restore.
                 var _ = choice.choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
             }
-            for (HistoryChoice.Extent extent : choice.named(/* name= */ "")) {
-                ContentCheck check = ContentCheck.of(archive, extent.history(), source);
-                problems.addAll(HistorySummary.of(archive, extent.history(), check).problems());
-                // A locked object needs another key. One message about that is enough.
-                check.locked().values().stream().limit(1).forEach(problems::add);
+            for (HistoryChoice.Candidate candidate : choice.named(/* name= */ "")) {
+                ContentCheck check = ContentCheck.of(archive, candidate.history(), source);
+                problems.addAll(HistorySummary.of(archive, candidate.history(), check).problems());
+                // An object that cannot be decrypted needs another key. One message about that is
+                // enough.
+                check.undecryptable().values().stream().limit(1).forEach(problems::add);
             }
         } catch (IOException e) {
             problems.add(Failures.text(e));
@@ -128,15 +130,15 @@ record KeyspaceVerifier(BackupSource source, Console console) {
 
     /**
      * Collects the rows of the catalog, which is the list of keyspaces, from a replay of the main
-     * store. It ignores warnings, because {@link BackupSurvey} has already printed them.
+     * store. It ignores warnings, because {@link BackupInspector} has already printed them.
      */
     private static final class CatalogCollector
             implements BackupReplay.Receiver, BackupReplay.Observer {
-        private final Map<String, ByteString> found = new TreeMap<>();
+        private final Map<String, ByteString> catalogRows = new TreeMap<>();
 
         @Override
         public void reset() {
-            found.clear();
+            catalogRows.clear();
         }
 
         @Override
@@ -147,7 +149,7 @@ record KeyspaceVerifier(BackupSource source, Console console) {
             String text = new String(key.toArray(ValueLayout.JAVA_BYTE), UTF_8);
             if (text.startsWith(CatalogRows.PREFIX)) {
                 // A null value is a deletion, which removes the row.
-                found.compute(
+                catalogRows.compute(
                         text.substring(CatalogRows.PREFIX.length()),
                         (_, _) ->
                                 value == null
@@ -158,7 +160,7 @@ record KeyspaceVerifier(BackupSource source, Console console) {
         }
 
         @Override
-        public void pause(boolean isComplete) {}
+        public void endOfObject(boolean isComplete) {}
 
         @Override
         public void progress(long done, long total) {}

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Reads a member's log, starting at its last valid snapshot record. */
+/** Reads a member's write-ahead log, starting at its last valid snapshot mark. */
 final class MemberLog {
     private MemberLog() {}
 

@@ -21,8 +21,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * {@code plinth util migrate}: sets the storage version in a stopped member's database, which says
- * which etcd release's schema it has.
+ * {@code plinth util migrate}: sets the storage version in a stopped member's database. That
+ * version names the etcd release whose schema the database has.
  */
 final class MigrateCommand {
     private static final String VERSION_LOG_FIELD = "storage-version";
@@ -55,18 +55,19 @@ final class MigrateCommand {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        StorageVersion target = target(flags.text("target-version"));
+        StorageVersion target = parseTarget(flags.text("target-version"));
         Path data = context.dataDir(flags.text("data-dir"));
-        Path file = context.requireFile(DatabaseCommands.database(data).toString());
-        // If the directory has keyspaces, print that they are left out.
-        MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
+        Path file = context.requireFile(DatabaseCommands.databaseFile(data).toString());
+        // If the directory has keyspaces, tell the user that only the main store is migrated.
+        MainStoreNote.printForDataDirectory(data, context.console(), "--data-dir");
         try (Backend backend = context.openBackend(file, flags)) {
-            Optional<StorageVersion> present = StorageVersion.detect(backend);
-            if (present.isPresent() && present.get().equals(target)) {
-                context.log().info("storage version up-to-date", VERSION_LOG_FIELD, minor(target));
+            Optional<StorageVersion> currentVersion = StorageVersion.detect(backend);
+            if (currentVersion.isPresent() && currentVersion.get().equals(target)) {
+                context.log()
+                        .info("storage version up-to-date", VERSION_LOG_FIELD, majorMinor(target));
                 return;
             }
-            try (WorkProgress progress = WorkProgress.counting(context.console(), "migrate")) {
+            try (WorkProgress progress = WorkProgress.ofItems(context.console(), "migrate")) {
                 StorageVersion.migrate(
                         backend,
                         target,
@@ -89,20 +90,20 @@ final class MigrateCommand {
         }
     }
 
-    private static StorageVersion target(String text) throws ToolFailure {
+    private static StorageVersion parseTarget(String text) throws ToolFailure {
         String[] parts = text.split("\\.", -1);
         if (parts.length != 2) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "wrong target version format, expected \"X.Y\", got " + GoText.quote(text));
         }
         StorageVersion target;
         try {
             target = new StorageVersion(number(parts[0]), number(parts[1]));
         } catch (CommandFailure e) {
-            throw ToolFailure.arguments("failed to parse target version: " + e.getMessage());
+            throw ToolFailure.badArguments("failed to parse target version: " + e.getMessage());
         }
         if (target.compareTo(StorageVersion.V3_5) < 0) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "target version %s not supported. Minimal \"3.5\""
                             .formatted(GoText.quote(text)));
         }
@@ -113,7 +114,7 @@ final class MigrateCommand {
         return Math.clamp(GoNumbers.parseInt(text, 10), 0, Integer.MAX_VALUE);
     }
 
-    private static String minor(StorageVersion version) {
+    private static String majorMinor(StorageVersion version) {
         return version.major() + "." + version.minor();
     }
 
@@ -131,7 +132,10 @@ final class MigrateCommand {
                         MetaKeys.storageVersion(),
                         target.toString().getBytes(StandardCharsets.US_ASCII));
                 context.log()
-                        .warn("forcefully set storage version", VERSION_LOG_FIELD, minor(target));
+                        .warn(
+                                "forcefully set storage version",
+                                VERSION_LOG_FIELD,
+                                majorMinor(target));
             }
         } finally {
             backend.endMaintenance();

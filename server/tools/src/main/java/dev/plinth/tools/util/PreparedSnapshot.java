@@ -49,8 +49,8 @@ public final class PreparedSnapshot implements AutoCloseable {
      */
     private long seenRevision;
 
-    private long revision;
-    private boolean trustsEndOfBackup = true;
+    private long bumpedRevision;
+    private boolean allowsTimeAfterEnd = true;
 
     /**
      * Checks the flags, and that the path in {@code --from} exists unless it is a URL. It reads
@@ -67,7 +67,7 @@ public final class PreparedSnapshot implements AutoCloseable {
             return;
         }
         if (from.isEmpty()) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "--from needs a snapshot file, or a backup as file:///DIRECTORY or s3://BUCKET/PREFIX");
         }
         Path file = context.requireFile(from);
@@ -78,14 +78,14 @@ public final class PreparedSnapshot implements AutoCloseable {
         }
         for (String flag : BACKUP_FLAGS) {
             if (flags.isGiven(flag)) {
-                throw ToolFailure.arguments(
+                throw ToolFailure.badArguments(
                         "--" + flag + " needs the URL of a backup in --from, not a snapshot file");
             }
         }
     }
 
     /** Whether the source is the newest state of a backup. */
-    public boolean isNewestOfBackup() {
+    public boolean usesNewestBackupState() {
         return URL.matcher(from).matches()
                 && Stream.of("to-time", "to-revision", "history").noneMatch(flags::isGiven);
     }
@@ -94,12 +94,12 @@ public final class PreparedSnapshot implements AutoCloseable {
      * Makes {@link #build} refuse a time after the end of the backup. Call this if the keyspace's
      * backup is failing: its end then does not mean that the keyspace was idle.
      */
-    public void distrustEndOfBackup() {
-        trustsEndOfBackup = false;
+    public void refuseTimeAfterEndOfBackup() {
+        allowsTimeAfterEnd = false;
     }
 
     /** Whether a URL names the backup of a keyspace. */
-    static boolean isOfKeyspace(String url) {
+    static boolean isKeyspaceUrl(String url) {
         var parts = URL.matcher(url);
         return parts.matches() && KEYSPACE_URL.matcher(parts.group(1)).matches();
     }
@@ -108,9 +108,9 @@ public final class PreparedSnapshot implements AutoCloseable {
      * Returns the URL of a keyspace's backup, given that of the main store's. A URL that names a
      * keyspace already stays as it is.
      */
-    static String backupOf(String keyspace, String url) {
+    static String keyspaceBackupUrl(String keyspace, String url) {
         var parts = URL.matcher(url);
-        if (!parts.matches() || isOfKeyspace(url)) {
+        if (!parts.matches() || isKeyspaceUrl(url)) {
             return url;
         }
         return parts.group(1)
@@ -120,9 +120,9 @@ public final class PreparedSnapshot implements AutoCloseable {
     }
 
     /**
-     * Returns the snapshot file, after building it if necessary. A {@code bump} above 0 raises its
-     * revision that far beyond all revisions that clients have seen, and marks it as compacted. The
-     * clients' watches then fail, and they read everything again.
+     * Returns the snapshot file, after building it if necessary. If {@code bump} is above 0, the
+     * snapshot's revision is set that far above the highest one that clients have seen, and is
+     * marked as compacted. The clients' watches then fail, and they read everything again.
      *
      * @param liveRevision the revision of the keyspace that the snapshot replaces; 0 if there is
      *     none
@@ -145,7 +145,10 @@ public final class PreparedSnapshot implements AutoCloseable {
                 context.path(
                         environment.getOrDefault("TMPDIR", System.getProperty("java.io.tmpdir")));
         try {
-            if (!isBackup && bump == 0 && !skipsCheck && SnapshotCopy.isPlain(context.path(from))) {
+            if (!isBackup
+                    && bump == 0
+                    && !skipsCheck
+                    && SnapshotCopy.isUncompressedSnapshot(context.path(from))) {
                 return context.path(from);
             }
             scratchFolder = Files.createTempDirectory(temporary, "plinth-snapshot");
@@ -156,20 +159,20 @@ public final class PreparedSnapshot implements AutoCloseable {
             database.toFile().deleteOnExit();
             seenRevision = liveRevision;
             if (isBackup) {
-                String url = backupOf(keyspace, from);
+                String url = keyspaceBackupUrl(keyspace, from);
                 // The URL may name another keyspace's backup, to which this keyspace's ID does not
                 // apply.
-                boolean isOwn =
+                boolean isOwnBackup =
                         url.replaceFirst("(?s)/*(\\?.*)?$", "").endsWith("/keyspaces/" + keyspace);
-                replay(url, isOwn ? id : "", database);
+                replayBackup(url, isOwnBackup ? id : "", database);
             } else {
-                copy(keyspace, database, skipsCheck);
+                copyFromPath(keyspace, database, skipsCheck);
             }
             if (bump > 0) {
-                revision = RevisionBump.apply(context.disk(), database, seenRevision, bump);
+                bumpedRevision = RevisionBump.apply(context.disk(), database, seenRevision, bump);
             }
             // Append the checksum, which makes the database a snapshot file.
-            new BackupRestore(context).seal(database);
+            new BackupRestore(context).appendChecksum(database);
             return database;
         } catch (IOException | DatabaseException e) {
             throw ToolFailure.error(
@@ -178,7 +181,7 @@ public final class PreparedSnapshot implements AutoCloseable {
         }
     }
 
-    private void copy(String keyspace, Path database, boolean skipsCheck)
+    private void copyFromPath(String keyspace, Path database, boolean skipsCheck)
             throws IOException, ToolFailure {
         Path source = context.path(from);
         if (Files.isDirectory(source)) {
@@ -193,7 +196,7 @@ public final class PreparedSnapshot implements AutoCloseable {
         }
         try (SnapshotArchive archive = SnapshotArchive.open(source)) {
             if (archive != null) {
-                SnapshotArchive.Saved saved = archive.keyspace(keyspace);
+                SnapshotArchive.KeyspaceSnapshot saved = archive.keyspace(keyspace);
                 if (saved == null) {
                     throw ToolFailure.error(
                             "%s has no keyspace %s; to use another one's snapshot, unpack it with unzip"
@@ -203,7 +206,7 @@ public final class PreparedSnapshot implements AutoCloseable {
                         archive,
                         saved.entry(),
                         database,
-                        /* skipsCheck= */ false,
+                        /* skipsHashCheck= */ false,
                         context.console());
                 return;
             }
@@ -231,7 +234,7 @@ public final class PreparedSnapshot implements AutoCloseable {
                 reason = String.valueOf(e.getMessage());
             }
         }
-        if (!SnapshotCopy.isPlain(file)) {
+        if (!SnapshotCopy.isUncompressedSnapshot(file)) {
             context.console()
                     .error(
                             "Warning: without its log, a member's database may lack the writes of the last seconds: "
@@ -265,35 +268,35 @@ public final class PreparedSnapshot implements AutoCloseable {
                             + " member's database, give its data directory, or add --skip-hash-check");
         }
         // Check the pages of the copy, if the original has page checksums beside it.
-        CopiedChecksums.require(context.disk(), file, database);
+        DatabaseCopyVerifier.verifyPages(context.disk(), file, database);
     }
 
     /**
      * Builds the database from a backup, and raises {@code seenRevision} to the backup's highest
      * revision.
      */
-    private void replay(String url, String id, Path database) throws ToolFailure {
+    private void replayBackup(String url, String id, Path database) throws ToolFailure {
         context.console().error("reading the backup " + url.replaceFirst("(?s)\\?.*", ""));
-        BackupSource.use(
+        BackupSource.openAndRun(
                 context,
                 environment,
                 flags,
                 url,
                 source -> {
                     if (flags.text("history").isEmpty()) {
-                        source.choice().keepKeyspace(id);
+                        source.histories().restrictToKeyspace(id);
                     }
-                    if (!trustsEndOfBackup) {
-                        source.distrustEnd();
+                    if (!allowsTimeAfterEnd) {
+                        source.refuseTimeAfterEnd();
                     }
-                    var _ = new BackupRestore(context).build(source, database);
-                    seenRevision = Math.max(seenRevision, source.choice().highestRevision());
+                    var _ = new BackupRestore(context).buildDatabase(source, database);
+                    seenRevision = Math.max(seenRevision, source.histories().highestRevision());
                 });
     }
 
     /** Returns the revision to which {@link #build} has raised the snapshot; 0 without a bump. */
-    public long revision() {
-        return revision;
+    public long bumpedRevision() {
+        return bumpedRevision;
     }
 
     @Override

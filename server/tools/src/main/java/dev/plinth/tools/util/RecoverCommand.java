@@ -19,9 +19,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code plinth util recover}: compares the data directories that are left of a cluster without a
- * quorum, and prints the steps that bring the cluster back. It changes no file unless a flag asks
- * for that.
+ * {@code plinth util recover}: helps a cluster that has lost its quorum. It compares the remaining
+ * data directories (the <em>survivors</em>), and prints the steps that bring the cluster back. It
+ * changes no file unless a flag asks for that.
  */
 record RecoverCommand(UtilContext context) {
     Command command() {
@@ -49,9 +49,9 @@ record RecoverCommand(UtilContext context) {
             throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
         }
         List<String> dirs = flags.arguments();
-        List<String> walDirs = flags.uses("wal-dir");
+        List<String> walDirs = flags.occurrences("wal-dir");
         if (!walDirs.isEmpty() && walDirs.size() != dirs.size()) {
-            throw ToolFailure.arguments(
+            throw ToolFailure.badArguments(
                     "--wal-dir is needed once for each data directory, or not at all");
         }
         List<Survivor> survivors = new ArrayList<>();
@@ -75,7 +75,7 @@ record RecoverCommand(UtilContext context) {
         }
         requireOneCluster(survivors);
         try {
-            advise(survivors, dirs, walDirs, flags.isOn("collect-keyspaces"));
+            adviseOrCollect(survivors, dirs, walDirs, flags.isOn("collect-keyspaces"));
         } catch (IOException | DatabaseException e) {
             throw ToolFailure.of(e);
         }
@@ -85,7 +85,7 @@ record RecoverCommand(UtilContext context) {
      * Prints the advice. With {@code collectsKeyspaces}, it instead copies the newest replica of
      * each keyspace into the directory that is to be started with {@code --force-new-cluster}.
      */
-    private void advise(
+    private void adviseOrCollect(
             List<Survivor> survivors,
             List<String> dirs,
             List<String> walDirs,
@@ -113,7 +113,7 @@ record RecoverCommand(UtilContext context) {
             throw ToolFailure.error(
                     "these directories have a quorum, so nothing is collected; run the command without --collect-keyspaces");
         }
-        keyspaces.collectInto(chosen);
+        keyspaces.copyNewestInto(chosen);
         context.console()
                 .println(
                         "%s has the newest replica of each keyspace. Go on with --force-new-cluster."
@@ -130,10 +130,10 @@ record RecoverCommand(UtilContext context) {
     private Survivor read(String dir, @Nullable String walDir, ParsedFlags flags)
             throws IOException, ToolFailure {
         Path data = context.requireFile(dir);
-        Path file = DatabaseCommands.database(data);
+        Path file = DatabaseCommands.databaseFile(data);
         Path logFolder =
                 StoppedStore.of(context, data, walDir == null ? null : context.requireFile(walDir))
-                        .log();
+                        .logFolder();
         if (!Files.isReadable(file)) {
             throw ToolFailure.error(
                     "%s is not the data directory of a member, or belongs to another user: cannot read %s"

@@ -28,7 +28,7 @@ final class RecoveryAdvice {
     static final Comparator<Survivor> OLDEST_FIRST =
             Comparator.comparingLong(Survivor::lastTerm)
                     .thenComparingLong(Survivor::lastIndex)
-                    .thenComparing(each -> !each.hasLostLog())
+                    .thenComparing(each -> !each.hasIncompleteLog())
                     .thenComparingLong(Survivor::commitIndex);
 
     private static final String NO_REPLICA =
@@ -42,8 +42,8 @@ final class RecoveryAdvice {
 
     private final List<ClusterMember> voters;
 
-    /** The voters whose log is not among the survivors, or not whole. */
-    private final List<ClusterMember> missing;
+    /** The voters whose directory has not survived, or has an incomplete log. */
+    private final List<ClusterMember> missingVoters;
 
     private final StringBuilder text = new StringBuilder();
     private int stepCount;
@@ -57,16 +57,16 @@ final class RecoveryAdvice {
                         .orElseThrow()
                         .members()
                         .stream()
-                        .sorted(Comparator.comparing(RecoveryAdvice::name))
+                        .sorted(Comparator.comparing(RecoveryAdvice::printableName))
                         .toList();
         voters = members.stream().filter(each -> !each.isLearner()).toList();
-        missing =
+        missingVoters =
                 voters.stream()
                         .filter(voter ->
                                 survivors.stream()
                                         .noneMatch(each ->
                                                 each.memberId() == voter.id()
-                                                        && !each.hasLostLog()))
+                                                        && !each.hasIncompleteLog()))
                         .toList();
     }
 
@@ -86,6 +86,8 @@ final class RecoveryAdvice {
             advice.appendRestartSteps(keyspaces);
         } else {
             advice.appendLoss();
+            // The steps include --collect-keyspaces only if a keyspace is newer in another
+            // directory.
             advice.appendForceSteps(
                     advice.appendKeyspaceLoss(keyspaces) ? directoryArguments : List.of());
         }
@@ -105,8 +107,8 @@ final class RecoveryAdvice {
         String walDir = advice.newest.walDir();
         advice.appendCommand(
                 "plinth ctl keyspace restore NAME --from "
-                        + quoted(advice.newest.dataDir())
-                        + (walDir == null ? "" : " --wal-dir " + quoted(walDir)));
+                        + shellQuoted(advice.newest.dataDir())
+                        + (walDir == null ? "" : " --wal-dir " + shellQuoted(walDir)));
         return advice.text.toString();
     }
 
@@ -120,7 +122,7 @@ final class RecoveryAdvice {
     }
 
     private boolean hasQuorum() {
-        return voters.size() - missing.size() >= majority();
+        return voters.size() - missingVoters.size() >= majority();
     }
 
     private int majority() {
@@ -133,12 +135,12 @@ final class RecoveryAdvice {
             rows.add(
                     List.of(
                             SafeText.of(each.dataDir()),
-                            name(each.memberId()),
+                            printableName(each.memberId()),
                             role(each),
                             Long.toString(each.lastTerm()),
                             Long.toString(each.lastIndex()),
                             Long.toString(each.commitIndex()),
-                            each.written().truncatedTo(ChronoUnit.SECONDS).toString()));
+                            each.logModifiedTime().truncatedTo(ChronoUnit.SECONDS).toString()));
         }
         text.append(
                 Table.draw(
@@ -154,12 +156,12 @@ final class RecoveryAdvice {
         appendLine("");
         appendLine(
                 "The newest is %s, of member %s.",
-                SafeText.of(newest.dataDir()), name(newest.memberId()));
+                SafeText.of(newest.dataDir()), printableName(newest.memberId()));
         appendLine(
                 "These directories have the whole logs of %d of %d voters%s.",
-                voters.size() - missing.size(),
+                voters.size() - missingVoters.size(),
                 voters.size(),
-                missing.isEmpty() ? "" : "; missing: " + names(missing));
+                missingVoters.isEmpty() ? "" : "; missing: " + printableNames(missingVoters));
     }
 
     private String role(Survivor survivor) {
@@ -169,15 +171,15 @@ final class RecoveryAdvice {
                         .map(each -> each.isLearner() ? "learner" : "voter")
                         .findAny()
                         .orElse("no member");
-        return survivor.hasLostLog() ? role + ", log cut short" : role;
+        return survivor.hasIncompleteLog() ? role + ", log cut short" : role;
     }
 
     /** Adds the steps for directories that have a quorum, whose members can simply be started. */
     private void appendRestartSteps(List<KeyspaceSurvivors.Group> keyspaces) {
         appendLine("That is a quorum, so nothing is lost and nothing has to be forced.");
-        appendLineNaming(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
+        appendLineIfAnyMatch(keyspaces, each -> each.intactReplicas().isEmpty(), NO_REPLICA);
         for (KeyspaceSurvivors.Group each : keyspaces) {
-            if (!each.copies().isEmpty() && !each.hasQuorum()) {
+            if (!each.intactReplicas().isEmpty() && !each.hasQuorum()) {
                 appendLine(
                         "But keyspace %s has no quorum. Copy %s elsewhere now. Unless it was deleted, restore it later with plinth ctl keyspace restore --from that copy.",
                         each.name(), SafeText.of(each.newest().survivor().dataDir()));
@@ -185,11 +187,11 @@ final class RecoveryAdvice {
         }
         appendLine("");
         List<ClusterMember> present = new ArrayList<>(voters);
-        present.removeAll(missing);
-        appendStep("Start %s as usual, each on its own directory.", names(present));
+        present.removeAll(missingVoters);
+        appendStep("Start %s as usual, each on its own directory.", printableNames(present));
         List<ClusterMember> cluster = new ArrayList<>(members);
-        for (ClusterMember lost : missing) {
-            appendStep("If %s cannot come back with its data, replace it:", name(lost));
+        for (ClusterMember lost : missingVoters) {
+            appendStep("If %s cannot come back with its data, replace it:", printableName(lost));
             appendCommand(
                     ctlCommand(present.getFirst()) + " member remove " + MemberIds.text(lost.id()));
             cluster.remove(lost);
@@ -199,7 +201,7 @@ final class RecoveryAdvice {
 
     /** Adds which writes to the main store may be lost. */
     private void appendLoss() {
-        if (missing.size() < majority()) {
+        if (missingVoters.size() < majority()) {
             appendLine(
                     "That is no quorum. But every quorum included one of them, so no acknowledged write is lost.");
         } else {
@@ -208,27 +210,27 @@ final class RecoveryAdvice {
                     newest.lastIndex());
             appendLine(
                     "That is nothing if %s was in touch with them to the end. If you can still get one of their directories, run this command again with it.",
-                    name(newest.memberId()));
+                    printableName(newest.memberId()));
         }
-        long undecided = newest.lastIndex() - newest.commitIndex();
-        if (undecided > 0) {
+        long uncommittedEntries = newest.lastIndex() - newest.commitIndex();
+        if (uncommittedEntries > 0) {
             appendLine(
                     "Entries at the end of the log that are not known to be committed: %d. They will take effect, even if their clients got a timeout.",
-                    undecided);
+                    uncommittedEntries);
         }
         appendLine("");
     }
 
     /**
-     * Adds which writes to keyspaces may be lost. Returns whether any keyspace has its newest
-     * replica in another directory than the main store.
+     * Adds which writes to keyspaces may be lost. Returns whether the newest replica of any
+     * keyspace is outside the directory that has the newest main store.
      */
     private boolean appendKeyspaceLoss(List<KeyspaceSurvivors.Group> keyspaces) {
         if (keyspaces.isEmpty()) {
             return false;
         }
         List<KeyspaceSurvivors.Group> intact =
-                keyspaces.stream().filter(each -> !each.copies().isEmpty()).toList();
+                keyspaces.stream().filter(each -> !each.intactReplicas().isEmpty()).toList();
         List<List<String>> rows = new ArrayList<>();
         for (KeyspaceSurvivors.Group each : intact) {
             Survivor best = each.newest().survivor();
@@ -248,8 +250,8 @@ final class RecoveryAdvice {
             text.append(
                     Table.draw(List.of("keyspace", "newest in", "last term", "last index"), rows));
         }
-        appendLineNaming(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
-        appendLineNaming(
+        appendLineIfAnyMatch(keyspaces, each -> each.intactReplicas().isEmpty(), NO_REPLICA);
+        appendLineIfAnyMatch(
                 intact,
                 KeyspaceSurvivors.Group::mayHaveLostWrites,
                 "The missing replicas were a quorum in %s, so acknowledged writes may be lost there. Afterwards, restart the clients that watch or cache.");
@@ -261,7 +263,7 @@ final class RecoveryAdvice {
      * Adds a line with the names of the matching keyspaces in place of {@code %s}, unless none
      * matches.
      */
-    private void appendLineNaming(
+    private void appendLineIfAnyMatch(
             List<KeyspaceSurvivors.Group> all,
             Predicate<KeyspaceSurvivors.Group> isIncluded,
             String format) {
@@ -280,7 +282,7 @@ final class RecoveryAdvice {
      *     keyspace
      */
     private void appendForceSteps(List<String> collectArguments) {
-        ClusterMember first =
+        ClusterMember firstMember =
                 members.stream()
                         .filter(each -> each.id() == newest.memberId())
                         .findAny()
@@ -295,36 +297,36 @@ final class RecoveryAdvice {
                 "Stop all members, and make sure that none starts on its old directory again: they could form a second cluster.");
         appendStep("Keep a copy:");
         appendCommand(copyCommand(newest.dataDir()));
-        String flags = " --data-dir " + quoted(newest.dataDir());
+        String flags = " --data-dir " + shellQuoted(newest.dataDir());
         String walDir = newest.walDir();
         if (walDir != null) {
             appendCommand(copyCommand(walDir));
-            flags += " --wal-dir " + quoted(walDir);
+            flags += " --wal-dir " + shellQuoted(walDir);
         }
         if (!collectArguments.isEmpty()) {
             appendStep(
                     "As the user who owns the files, give it the newest replica of each keyspace:");
             appendCommand(
                     collectArguments.stream()
-                            .map(RecoveryAdvice::quoted)
+                            .map(RecoveryAdvice::shellQuoted)
                             .collect(
                                     Collectors.joining(
                                             " ", "plinth util recover ", " --collect-keyspaces")));
         }
-        appendStep("Start %s as a cluster of one:", name(first));
+        appendStep("Start %s as a cluster of one:", printableName(firstMember));
         appendCommand("plinth server FLAGS" + flags + " --force-new-cluster");
         appendStep(
                 "When it is ready, stop it and start it without --force-new-cluster, which would remove the others at every start:");
         appendCommand("plinth server FLAGS" + flags);
-        if (missing.size() >= majority()) {
+        if (missingVoters.size() >= majority()) {
             appendStep(
                     "Restart the clients that watch or cache, such as Kubernetes' API servers: lost revisions will be assigned again.");
         }
-        List<ClusterMember> cluster = new ArrayList<>(List.of(first));
+        List<ClusterMember> cluster = new ArrayList<>(List.of(firstMember));
         for (ClusterMember other : members) {
-            if (other.id() != first.id()) {
-                appendStep("Add %s again, without its old files:", name(other));
-                appendAddCommands(other, cluster, first);
+            if (other.id() != firstMember.id()) {
+                appendStep("Add %s again, without its old files:", printableName(other));
+                appendAddCommands(other, cluster, firstMember);
             }
         }
     }
@@ -334,12 +336,12 @@ final class RecoveryAdvice {
      *
      * @param cluster the members that the cluster has at this step; this method adds {@code member}
      *     to the list
-     * @param asked the running member to which the commands are sent
+     * @param runningMember the member to which the commands are sent
      */
     private void appendAddCommands(
-            ClusterMember member, List<ClusterMember> cluster, ClusterMember asked) {
+            ClusterMember member, List<ClusterMember> cluster, ClusterMember runningMember) {
         cluster.add(member);
-        String initial =
+        String initialCluster =
                 cluster.stream()
                         .flatMap(each ->
                                 each.peerUrls().stream().map(url -> rawName(each) + "=" + url))
@@ -347,16 +349,16 @@ final class RecoveryAdvice {
         appendCommand(
                 "%s member add %s --learner --peer-urls %s"
                         .formatted(
-                                ctlCommand(asked),
-                                quoted(rawName(member)),
-                                quoted(String.join(",", member.peerUrls()))));
+                                ctlCommand(runningMember),
+                                shellQuoted(rawName(member)),
+                                shellQuoted(String.join(",", member.peerUrls()))));
         appendCommand(
                 "plinth server FLAGS --data-dir EMPTY-DIRECTORY%s --initial-cluster-state existing --initial-cluster %s"
                         .formatted(
                                 hasWalDirs() ? " --wal-dir EMPTY-WAL-DIRECTORY" : "",
-                                quoted(initial)));
+                                shellQuoted(initialCluster)));
         if (!member.isLearner()) {
-            appendCommand(ctlCommand(asked) + " member promote ID-THAT-ADD-PRINTED");
+            appendCommand(ctlCommand(runningMember) + " member promote ID-THAT-ADD-PRINTED");
         }
     }
 
@@ -388,21 +390,21 @@ final class RecoveryAdvice {
                 "If authentication is on, give ctl --user root. Under TLS, it needs --cacert, and perhaps --cert and --key.");
     }
 
-    private static String ctlCommand(ClusterMember asked) {
+    private static String ctlCommand(ClusterMember runningMember) {
         return "plinth ctl --endpoints "
-                + (asked.clientUrls().isEmpty()
+                + (runningMember.clientUrls().isEmpty()
                         ? "CLIENT-URL"
-                        : quoted(asked.clientUrls().getFirst()));
+                        : shellQuoted(runningMember.clientUrls().getFirst()));
     }
 
     private static String copyCommand(String folder) {
         // Remove final slashes, unless the folder is the root.
         String name = folder.replaceFirst("(?<=.)/+$", "");
-        return "cp -a " + quoted(name) + " " + quoted(name + ".before-recovery");
+        return "cp -a " + shellQuoted(name) + " " + shellQuoted(name + ".before-recovery");
     }
 
     /** Quotes a word for a shell, and escapes the characters that are not safe in a terminal. */
-    private static String quoted(String word) {
+    private static String shellQuoted(String word) {
         if (word.matches("[A-Za-z0-9_@%+=:,./-]+")) {
             return word;
         }
@@ -416,20 +418,20 @@ final class RecoveryAdvice {
         return member.name().isEmpty() ? MemberIds.text(member.id()) : member.name();
     }
 
-    private static String name(ClusterMember member) {
+    private static String printableName(ClusterMember member) {
         return SafeText.of(rawName(member));
     }
 
-    private String name(long id) {
+    private String printableName(long id) {
         return members.stream()
                 .filter(each -> each.id() == id)
-                .map(RecoveryAdvice::name)
+                .map(RecoveryAdvice::printableName)
                 .findAny()
                 .orElse(MemberIds.text(id));
     }
 
-    private static String names(List<ClusterMember> some) {
-        return some.stream().map(RecoveryAdvice::name).collect(Collectors.joining(", "));
+    private static String printableNames(List<ClusterMember> some) {
+        return some.stream().map(RecoveryAdvice::printableName).collect(Collectors.joining(", "));
     }
 
     @SuppressWarnings("AnnotateFormatMethod") // the annotation's library is not a dependency

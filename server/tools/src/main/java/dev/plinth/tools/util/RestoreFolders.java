@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * file in the data directory keeps a member from starting until the restore has ended. It also lets
  * the next attempt continue after an interruption.
  *
- * <p>Unless {@link #keep} was called, closing removes everything that the restore has made. Only
+ * <p>Unless {@link #commit} was called, closing removes everything that the restore has made. Only
  * the keyspaces that are complete stay, together with the marker, so that the next attempt need not
  * read them again.
  */
@@ -58,7 +58,7 @@ final class RestoreFolders implements AutoCloseable {
      */
     private boolean isOwner;
 
-    private boolean isKept;
+    private boolean isCommitted;
 
     /**
      * Checks the data directory and the log's folder. Fails unless both are unused, or belong to an
@@ -69,18 +69,19 @@ final class RestoreFolders implements AutoCloseable {
         this.dir = dir;
         this.isResumed = Files.exists(dir.unfinishedRestore());
         if (!isResumed) {
-            List<String> inData = Files.exists(dir.root()) ? names(dir.root()) : List.of();
-            if (inData == null || !List.of(LOST_AND_FOUND).containsAll(inData)) {
+            List<String> dataDirEntries =
+                    Files.exists(dir.root()) ? listNames(dir.root()) : List.of();
+            if (dataDirEntries == null || !List.of(LOST_AND_FOUND).containsAll(dataDirEntries)) {
                 throw ToolFailure.error(
                         "data-dir \"" + dir.root() + "\" not empty or could not be read");
             }
-            requireFreeLog();
+            requireUnusedWalDir();
         }
     }
 
-    private void requireFreeLog() throws ToolFailure {
+    private void requireUnusedWalDir() throws ToolFailure {
         if (Files.exists(dir.wal(), LinkOption.NOFOLLOW_LINKS)
-                && !List.of(LOST_AND_FOUND).equals(names(dir.wal()))) {
+                && !List.of(LOST_AND_FOUND).equals(listNames(dir.wal()))) {
             throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" exists");
         }
     }
@@ -96,22 +97,22 @@ final class RestoreFolders implements AutoCloseable {
      */
     void create() throws ToolFailure {
         try {
-            createMissing(dir.root().toAbsolutePath());
+            createWithParents(dir.root().toAbsolutePath());
             lockMarker();
             deleteMainStore();
-            createOne(dir.member());
-            createOne(dir.snap());
-            createMissing(dir.wal().toAbsolutePath());
-            createMissing(scratch().toAbsolutePath());
+            createFolder(dir.member());
+            createFolder(dir.snap());
+            createWithParents(dir.wal().toAbsolutePath());
+            createWithParents(scratch().toAbsolutePath());
         } catch (IOException e) {
             throw ToolFailure.error(FileErrors.text(e));
         }
     }
 
     /**
-     * Creates or opens the marker file, and locks it. Throws if another restore was faster, whose
-     * files must then stay. It also writes the log's path into a new marker, or checks that a
-     * resumed restore has the same one.
+     * Creates or opens the marker file, and locks it. If another restore was faster, this throws
+     * and leaves that restore's files alone. It also writes the log's path into a new marker, or
+     * checks that a resumed restore uses the same path.
      */
     private void lockMarker() throws IOException, ToolFailure {
         Set<StandardOpenOption> options =
@@ -122,44 +123,45 @@ final class RestoreFolders implements AutoCloseable {
         FileChannel file = FileChannel.open(dir.unfinishedRestore(), options);
         marker = file;
         // The restore that held the lock may have ended, and deleted the marker.
-        if (!lock(file) || !Files.exists(dir.unfinishedRestore())) {
+        if (!tryLock(file) || !Files.exists(dir.unfinishedRestore())) {
             throw ToolFailure.error("another restore is writing to " + dir.root());
         }
         if (!isResumed && Files.exists(dir.member())) {
             Files.delete(dir.unfinishedRestore());
             throw ToolFailure.error("another restore has just written to " + dir.root());
         }
-        // Note the usual log as a relative path, because an operator may move the data directory,
-        // or mount it elsewhere.
+        // Record the log's default location as a relative path, because an operator may move the
+        // data directory, or mount it elsewhere.
         Path log = AbsolutePath.of(dir.wal());
-        String logPlace =
+        String logPath =
                 log.startsWith(AbsolutePath.of(dir.member())) ? "member/wal" : log.toString();
-        String notedLogPlace =
+        String recordedLogPath =
                 new String(Channels.newInputStream(file).readAllBytes(), StandardCharsets.UTF_8);
-        if (notedLogPlace.isEmpty()) {
+        if (recordedLogPath.isEmpty()) {
             if (isResumed) {
-                requireFreeLog();
+                requireUnusedWalDir();
             }
-            Channels.newOutputStream(file).write(logPlace.getBytes(StandardCharsets.UTF_8));
+            Channels.newOutputStream(file).write(logPath.getBytes(StandardCharsets.UTF_8));
             file.force(true);
             disk.syncDirectory(dir.root());
-        } else if (!notedLogPlace.equals(logPlace)) {
+        } else if (!recordedLogPath.equals(logPath)) {
             throw ToolFailure.error(
                     "the unfinished restore in %s has its log in %s; give the same --wal-dir, or delete both"
-                            .formatted(dir.root(), SafeText.of(notedLogPlace)));
-        } else if (!logPlace.equals("member/wal") && hasSegments()) {
-            // A restore writes the log last, so this is probably one that an operator has put back.
+                            .formatted(dir.root(), SafeText.of(recordedLogPath)));
+        } else if (!logPath.equals("member/wal") && hasWalFiles()) {
+            // A restore writes its log last, so an unfinished restore rarely has log files. An
+            // operator has probably put an old log back here.
             throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" has a log; move it aside");
         }
         isOwner = true;
     }
 
-    private boolean hasSegments() {
-        return Objects.requireNonNullElse(names(dir.wal()), List.<String>of()).stream()
+    private boolean hasWalFiles() {
+        return Objects.requireNonNullElse(listNames(dir.wal()), List.<String>of()).stream()
                 .anyMatch(name -> name.endsWith(".wal"));
     }
 
-    private static boolean lock(FileChannel file) throws IOException {
+    private static boolean tryLock(FileChannel file) throws IOException {
         try {
             return file.tryLock() != null;
         } catch (OverlappingFileLockException _) {
@@ -167,11 +169,11 @@ final class RestoreFolders implements AutoCloseable {
         }
     }
 
-    private void createMissing(@Nullable Path folder) throws IOException {
+    private void createWithParents(@Nullable Path folder) throws IOException {
         if (folder != null && !Files.isDirectory(folder)) {
-            createMissing(folder.getParent());
+            createWithParents(folder.getParent());
             try {
-                createOne(folder);
+                createFolder(folder);
             } catch (IOException e) {
                 // Another restore may have created it at the same time.
                 if (!Files.isDirectory(folder)) {
@@ -181,7 +183,7 @@ final class RestoreFolders implements AutoCloseable {
         }
     }
 
-    private void createOne(Path folder) throws IOException {
+    private void createFolder(Path folder) throws IOException {
         Files.createDirectory(
                 folder,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -192,7 +194,7 @@ final class RestoreFolders implements AutoCloseable {
      * Ends a successful restore: syncs the new folders, and removes the marker, so that a member
      * can start on them.
      */
-    void keep() throws IOException {
+    void commit() throws IOException {
         deleteTree(scratch());
         disk.syncDirectory(dir.snap());
         for (Path folder : createdFolders) {
@@ -200,14 +202,14 @@ final class RestoreFolders implements AutoCloseable {
             disk.syncDirectory(folder.toAbsolutePath().resolveSibling(""));
         }
         Files.delete(dir.unfinishedRestore());
-        isKept = true;
+        isCommitted = true;
         disk.syncDirectory(dir.root());
     }
 
     @Override
     public void close() throws ToolFailure {
         try (FileChannel _ = marker) {
-            if (!isKept) {
+            if (!isCommitted) {
                 discard();
             }
         } catch (IOException e) {
@@ -220,8 +222,8 @@ final class RestoreFolders implements AutoCloseable {
             deleteMainStore();
             // The first folder has the keyspaces' replicas. If there are any, keep them and the
             // marker for the next attempt.
-            List<Path> keyspaceFolders = StoppedReplicas.parents(dir);
-            if (!Objects.requireNonNullElse(names(keyspaceFolders.getFirst()), List.of())
+            List<Path> keyspaceFolders = StoppedReplicas.rootFolders(dir);
+            if (!Objects.requireNonNullElse(listNames(keyspaceFolders.getFirst()), List.of())
                     .isEmpty()) {
                 return;
             }
@@ -231,7 +233,8 @@ final class RestoreFolders implements AutoCloseable {
             deleteTree(scratch());
             Files.delete(dir.unfinishedRestore());
             if (isResumed && !Files.isSymbolicLink(dir.wal())) {
-                // The first attempt has made it, and the next one would refuse an empty folder.
+                // Remove the log's folder too. The first attempt has created it, and a new restore
+                // would refuse to start if it exists, even empty.
                 createdFolders.addFirst(dir.wal());
             }
         }
@@ -246,7 +249,7 @@ final class RestoreFolders implements AutoCloseable {
 
     /** Deletes the files of the main store. The logs of keyspaces are in a folder of their own. */
     private void deleteMainStore() throws IOException {
-        for (String name : Objects.requireNonNullElse(names(dir.wal()), List.<String>of())) {
+        for (String name : Objects.requireNonNullElse(listNames(dir.wal()), List.<String>of())) {
             if (!Files.isDirectory(dir.wal().resolve(name))) {
                 Files.delete(dir.wal().resolve(name));
             }
@@ -256,7 +259,7 @@ final class RestoreFolders implements AutoCloseable {
 
     private static void deleteTree(Path path) throws IOException {
         if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
-            for (String name : Objects.requireNonNullElse(names(path), List.<String>of())) {
+            for (String name : Objects.requireNonNullElse(listNames(path), List.<String>of())) {
                 deleteTree(path.resolve(name));
             }
         }
@@ -264,7 +267,7 @@ final class RestoreFolders implements AutoCloseable {
     }
 
     /** Returns the names in a folder; null if it is not a folder that we can read. */
-    private static @Nullable List<String> names(Path folder) {
+    private static @Nullable List<String> listNames(Path folder) {
         try (Stream<Path> content = Files.list(folder)) {
             return content.map(path -> String.valueOf(path.getFileName())).toList();
         } catch (IOException _) {

@@ -32,11 +32,11 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     static RestoredCluster of(ParsedFlags flags) throws ToolFailure {
         String name = flags.text("name");
         try {
-            Map<String, List<String>> initial = parse(flags.text("initial-cluster"));
+            Map<String, List<String>> urlsByName = parse(flags.text("initial-cluster"));
             List<String> advertised =
                     ListenUrl.texts(ListenUrl.parseList(flags.text("initial-advertise-peer-urls")));
-            requireConsistentUrls(name, initial, advertised);
-            return of(name, initial, flags.text("initial-cluster-token"));
+            requireConsistentUrls(name, urlsByName, advertised);
+            return of(name, urlsByName, flags.text("initial-cluster-token"));
         } catch (IllegalArgumentException | ConfigException e) {
             throw ToolFailure.of(e);
         }
@@ -47,27 +47,27 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
      * no URL twice. The messages are etcd's.
      */
     private static void requireConsistentUrls(
-            String name, Map<String, List<String>> initial, List<String> advertised)
+            String name, Map<String, List<String>> urlsByName, List<String> advertised)
             throws ToolFailure {
-        List<String> own = initial.get(name);
-        if (own == null) {
+        List<String> listed = urlsByName.get(name);
+        if (listed == null) {
             throw ToolFailure.error(
                     "couldn't find local name \""
                             + name
                             + "\" in the initial cluster configuration");
         }
-        List<String> all = initial.values().stream().flatMap(List::stream).toList();
+        List<String> all = urlsByName.values().stream().flatMap(List::stream).toList();
         if (new TreeSet<>(all).size() != all.size()) {
             throw ToolFailure.error(
-                    "initial cluster " + clusterText(initial) + " has duplicate url");
+                    "initial cluster " + clusterText(urlsByName) + " has duplicate url");
         }
         // Resolve host names only if the texts differ, because the member's own name may not be in
         // the DNS yet.
-        if (Set.copyOf(own).equals(Set.copyOf(advertised))
-                || PeerUrl.resolved(own).equals(PeerUrl.resolved(advertised))) {
+        if (Set.copyOf(listed).equals(Set.copyOf(advertised))
+                || PeerUrl.resolved(listed).equals(PeerUrl.resolved(advertised))) {
             return;
         }
-        List<String> missing = new ArrayList<>(own);
+        List<String> missing = new ArrayList<>(listed);
         missing.removeAll(advertised);
         if (!missing.isEmpty()) {
             throw ToolFailure.error(
@@ -77,15 +77,15 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
                                             ",",
                                             missing.stream().map(url -> name + "=" + url).toList()),
                                     String.join(",", advertised),
-                                    describeDifference(advertised, own)));
+                                    describeDifference(advertised, listed)));
         }
-        List<String> unnamed = new ArrayList<>(advertised);
-        unnamed.removeAll(own);
-        if (!unnamed.isEmpty()) {
+        List<String> unlisted = new ArrayList<>(advertised);
+        unlisted.removeAll(listed);
+        if (!unlisted.isEmpty()) {
             throw ToolFailure.error(
                     "--initial-advertise-peer-urls has %s but missing from --initial-cluster=%s"
                             .formatted(
-                                    String.join(",", unnamed),
+                                    String.join(",", unlisted),
                                     clusterText(Map.of(name, advertised))));
         }
     }
@@ -96,13 +96,14 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
         return String.join(",", parts);
     }
 
-    private static String describeDifference(List<String> advertised, List<String> own) {
-        if (advertised.size() != own.size()) {
-            return "len(%s) != len(%s)".formatted(quoted(advertised), quoted(own));
+    private static String describeDifference(List<String> advertised, List<String> listed) {
+        if (advertised.size() != listed.size()) {
+            return "len(%s) != len(%s)".formatted(quoted(advertised), quoted(listed));
         }
-        for (int i = 0; i < own.size(); i++) {
-            if (!own.get(i).equals(advertised.get(i))) {
-                return "resolved urls: \"%s\" != \"%s\"".formatted(advertised.get(i), own.get(i));
+        for (int i = 0; i < listed.size(); i++) {
+            if (!listed.get(i).equals(advertised.get(i))) {
+                return "resolved urls: \"%s\" != \"%s\""
+                        .formatted(advertised.get(i), listed.get(i));
             }
         }
         return "";
@@ -113,10 +114,10 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     }
 
     private static RestoredCluster of(
-            String name, Map<String, List<String>> initial, String token) {
+            String name, Map<String, List<String>> urlsByName, String token) {
         NavigableMap<Long, ClusterMember> members = new TreeMap<>(Long::compareUnsigned);
-        long self = 0;
-        for (Map.Entry<String, List<String>> each : initial.entrySet()) {
+        long memberId = 0;
+        for (Map.Entry<String, List<String>> each : urlsByName.entrySet()) {
             long id = MemberIds.ofInitialMember(each.getValue(), token);
             members.put(
                     id,
@@ -126,22 +127,22 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
                             each.getValue(),
                             /* clientUrls= */ List.of(),
                             /* isLearner= */ false));
-            self = each.getKey().equals(name) ? id : self;
+            memberId = each.getKey().equals(name) ? id : memberId;
         }
         long clusterId = MemberIds.ofCluster(List.copyOf(members.keySet()));
         return new RestoredCluster(
                 new ClusterView(
                         members,
-                        /* removed= */ Set.of(),
+                        /* removedIds= */ Set.of(),
                         /* version= */ null,
                         /* downgradeTarget= */ null),
-                self,
+                memberId,
                 clusterId);
     }
 
     private static Map<String, List<String>> parse(String text) throws ConfigException {
-        // Parse each URL first, only for the error: unlike etcd, etcdutl reports a missing URL as
-        // an invalid one.
+        // Validate each URL first, to get etcdutl's error message: unlike etcd, etcdutl reports a
+        // missing URL as an invalid one.
         for (String part : text.split(",", -1)) {
             if (!part.isBlank()) {
                 int equals = part.indexOf('=');

@@ -34,7 +34,8 @@ import java.util.zip.ZipFile;
 
 /**
  * Copies the database out of a snapshot file and checks it against the SHA-256 that follows the
- * database in the file. The file may be packed with gzip or zip, as k3s and RKE2 save it.
+ * database in the file. The file may be packed with gzip or zip, as k3s and RKE2 save it. For the
+ * opposite direction, {@link #appendChecksum} turns a database file into a snapshot.
  */
 final class SnapshotCopy {
     private static final int MAGIC_BYTES = 4;
@@ -54,9 +55,9 @@ final class SnapshotCopy {
     /**
      * Copies the database and syncs the copy.
      *
-     * @param skipsCheck whether to ignore a missing or wrong checksum
+     * @param skipsHashCheck whether to ignore a missing or wrong checksum
      */
-    static void copy(Path snapshot, Path database, boolean skipsCheck, Console console)
+    static void copy(Path snapshot, Path database, boolean skipsHashCheck, Console console)
             throws ToolFailure, MissingHashException {
         try (FileChannel file = open(snapshot);
                 WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
@@ -69,13 +70,13 @@ final class SnapshotCopy {
             // Show the position in the file, because the unpacked size is unknown.
             SavedSnapshot.Progress progressInFile = _ -> progress.update(file.position(), size);
             switch (compression) {
-                case "" -> copy(in, database, skipsCheck, progressInFile);
+                case "" -> copy(in, database, skipsHashCheck, progressInFile);
                 case "gzip" -> {
                     try (InputStream content = new GZIPInputStream(in, BUFFER_BYTES)) {
-                        copy(content, database, skipsCheck, progressInFile);
+                        copy(content, database, skipsHashCheck, progressInFile);
                     }
                 }
-                case "zip" -> copyFromZip(snapshot, database, skipsCheck, progress);
+                case "zip" -> copyFromZip(snapshot, database, skipsHashCheck, progress);
                 default ->
                         throw ToolFailure.error(
                                 snapshot
@@ -96,7 +97,7 @@ final class SnapshotCopy {
     }
 
     /** Whether a file is a database and its checksum, as {@code snapshot save} writes it. */
-    static boolean isPlain(Path snapshot) throws IOException {
+    static boolean isUncompressedSnapshot(Path snapshot) throws IOException {
         if (!Files.isRegularFile(snapshot) || !SavedSnapshot.hasChecksum(Files.size(snapshot))) {
             return false;
         }
@@ -106,8 +107,8 @@ final class SnapshotCopy {
     }
 
     /**
-     * Returns the compression format that a file's first bytes, in hexadecimal, show; empty for a
-     * database, which begins with zeros.
+     * Recognizes the compression format by a file's first bytes, which are given in hexadecimal.
+     * The result is empty for a database, which begins with zeros.
      */
     private static String compressionOf(String magic) {
         return magic.startsWith("1f8b")
@@ -122,7 +123,7 @@ final class SnapshotCopy {
     }
 
     private static void copyFromZip(
-            Path archive, Path database, boolean skipsCheck, WorkProgress progress)
+            Path archive, Path database, boolean skipsHashCheck, WorkProgress progress)
             throws IOException, ToolFailure {
         try (ZipFile zip = new ZipFile(archive.toFile())) {
             List<? extends ZipEntry> files =
@@ -135,19 +136,24 @@ final class SnapshotCopy {
                                 + " files; unpack it first");
             }
             ZipEntry entry = files.getFirst();
-            copy(zip, entry, database, skipsCheck, done -> progress.update(done, entry.getSize()));
+            copy(
+                    zip,
+                    entry,
+                    database,
+                    skipsHashCheck,
+                    done -> progress.update(done, entry.getSize()));
         }
     }
 
     /**
-     * Copies the database out of one of the snapshots in the file of {@code snapshot save
-     * --all-stores}.
+     * Copies the database out of one entry of an archive. {@code snapshot save --all-stores} writes
+     * such an archive, with one snapshot for each store.
      */
     static void copy(
             SnapshotArchive archive,
             ZipEntry entry,
             Path database,
-            boolean skipsCheck,
+            boolean skipsHashCheck,
             Console console)
             throws IOException, ToolFailure {
         try (WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
@@ -155,7 +161,7 @@ final class SnapshotCopy {
                     archive.zip(),
                     entry,
                     database,
-                    skipsCheck,
+                    skipsHashCheck,
                     done -> progress.update(done, entry.getSize()));
         } catch (ZipException | EOFException | MissingHashException | ToolFailure e) {
             throw ToolFailure.error(
@@ -168,12 +174,12 @@ final class SnapshotCopy {
             ZipFile zip,
             ZipEntry entry,
             Path database,
-            boolean skipsCheck,
+            boolean skipsHashCheck,
             SavedSnapshot.Progress progress)
             throws IOException, ToolFailure {
         try (CheckedInputStream content =
                 new CheckedInputStream(zip.getInputStream(entry), new CRC32())) {
-            copy(content, database, skipsCheck, progress);
+            copy(content, database, skipsHashCheck, progress);
             // ZipFile does not check this, and the snapshot may have no hash of its own.
             if (content.getChecksum().getValue() != entry.getCrc()) {
                 throw new ZipException("wrong CRC of " + entry.getName());
@@ -190,7 +196,10 @@ final class SnapshotCopy {
     }
 
     private static void copy(
-            InputStream source, Path database, boolean skipsCheck, SavedSnapshot.Progress progress)
+            InputStream source,
+            Path database,
+            boolean skipsHashCheck,
+            SavedSnapshot.Progress progress)
             throws IOException, ToolFailure {
         try (FileChannel target =
                 FileChannel.open(
@@ -200,12 +209,12 @@ final class SnapshotCopy {
                                 PosixFilePermissions.fromString("rw-------")))) {
             SavedSnapshot copied =
                     SavedSnapshot.copy(source, Channels.newOutputStream(target), progress);
-            if (!skipsCheck) {
-                byte[] expected = copied.expected();
+            if (!skipsHashCheck) {
+                byte[] expected = copied.storedChecksum();
                 if (expected == null) {
                     throw new MissingHashException();
                 }
-                requireSame(copied.found(), expected);
+                requireSame(copied.computedChecksum(), expected);
             }
             target.force(true);
         }

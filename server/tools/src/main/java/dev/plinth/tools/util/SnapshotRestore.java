@@ -22,12 +22,12 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.server.state.storage.RestoredDatabase;
-import dev.plinth.server.state.storage.RestoredMember;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.MissingKeyspaces;
-import dev.plinth.tools.backup.RestoredAccess;
+import dev.plinth.tools.backup.RestoredAccessReport;
 import dev.plinth.tools.backup.RevisionBump;
 import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.walio.WalOptions;
@@ -109,12 +109,12 @@ record SnapshotRestore(UtilContext context) {
      * @param state the state to which the main store was restored
      * @param keyspaces where the keyspaces' data is; null if the origin has only the main store
      */
-    record Written(KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces) {}
+    record RestoredMainStore(KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces) {}
 
     /** The source of the data: a snapshot file or a backup. */
     interface Origin {
         /** Creates the database file of the main store. */
-        Written writeTo(Path database) throws IOException, ToolFailure;
+        RestoredMainStore writeTo(Path database) throws IOException, ToolFailure;
     }
 
     Command command() {
@@ -141,16 +141,17 @@ record SnapshotRestore(UtilContext context) {
                                     database,
                                     skipsCheck,
                                     context.console());
-                            return new Written(
+                            return new RestoredMainStore(
                                     ArchiveKeyspaces.stateOf(archive.main()),
                                     new ArchiveKeyspaces(archive, file));
                         }
                         SnapshotCopy.copy(path, database, skipsCheck, context.console());
                         // Check the pages of the copy, if the original has page checksums beside
                         // it.
-                        CopiedChecksums.require(context.disk(), path, database);
+                        DatabaseCopyVerifier.verifyPages(context.disk(), path, database);
                         warnOfIgnoredLog(path);
-                        return new Written(KeyspaceSource.State.of(file), /* keyspaces= */ null);
+                        return new RestoredMainStore(
+                                KeyspaceSource.State.of(file), /* keyspaces= */ null);
                     });
         } catch (IOException e) {
             throw ToolFailure.of(e);
@@ -184,20 +185,20 @@ record SnapshotRestore(UtilContext context) {
         // Each of the two flags needs the other. The text is etcdutl's, including its wrong flag
         // name.
         if (bump != 0 != flags.isOn("mark-compacted")) {
-            throw ToolFailure.arguments("--mark-compacted required if --revision-bump > 0");
+            throw ToolFailure.badArguments("--mark-compacted required if --revision-bump > 0");
         }
         if (bump < 0 || bump > BUMP_MAX) {
-            throw ToolFailure.arguments("--bump-revision must be at most " + BUMP_MAX);
+            throw ToolFailure.badArguments("--bump-revision must be at most " + BUMP_MAX);
         }
-        CompatVersion compat = UtilContext.compat(flags);
+        CompatVersion compat = UtilContext.compatVersion(flags);
         RestoredCluster cluster = RestoredCluster.of(flags);
         String dataName = flags.text("data-dir");
         Path data = context.dataDir(dataName.isEmpty() ? flags.text("name") + ".etcd" : dataName);
         Path walDir = flags.text("wal-dir").isEmpty() ? null : context.path(flags.text("wal-dir"));
         DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
         Object[] logFields = logFields(flags, from);
-        Written main;
-        Listed listed;
+        RestoredMainStore main;
+        KeyspacesToRestore toRestore;
         KeyspaceRestore.Result result;
         try (RestoreFolders folders = new RestoreFolders(context.disk(), dir)) {
             context.log().info("restoring snapshot", logFields);
@@ -208,13 +209,13 @@ record SnapshotRestore(UtilContext context) {
                             context.disk(),
                             dir.database(),
                             Options.etcd().withLockWait(context.lockWait(flags)))) {
-                listed = lowerVersionAndReadCatalog(database, compat, main, data);
+                toRestore = clearNewerVersionAndReadCatalog(database, compat, main, data);
                 result =
                         new KeyspaceRestore(
                                         context,
-                                        listed.source(),
+                                        toRestore.source(),
                                         new KeyspaceRestore.Plan(
-                                                cluster, main.state(), bump, listed.version()),
+                                                cluster, main.state(), bump, toRestore.version()),
                                         new StoppedReplicas(
                                                 context.disk(),
                                                 context.clock(),
@@ -222,53 +223,54 @@ record SnapshotRestore(UtilContext context) {
                                                 walDir,
                                                 context.log()),
                                         folders.scratch())
-                                .run(listed.keyspaces(), flags.uses("skip-keyspace"));
-                writeMain(database, dir, cluster, result, bump, compat);
+                                .run(toRestore.keyspaces(), flags.occurrences("skip-keyspace"));
+                completeMainStore(database, dir, cluster, result, bump, compat);
             } catch (DatabaseException e) {
                 throw ToolFailure.of(e);
             }
-            folders.keep();
+            folders.commit();
         }
         context.log().info("restored snapshot", logFields);
         // The warnings come last, so that the lines of a thousand keyspaces do not hide them.
-        listed.access().forEach(context.console()::error);
-        MissingKeyspaces.lines(listed.later()).forEach(context.console()::error);
+        toRestore.accessNotes().forEach(context.console()::error);
+        MissingKeyspaces.describeNewer(toRestore.createdLater()).forEach(context.console()::error);
         warnOfSmallBump(result.furthestBehindClients(), bump);
-        reportKeyspaces(result, listed);
+        reportKeyspaces(result, toRestore);
     }
 
     /**
      * The keyspaces to restore.
      *
      * @param version the cluster version with which their raft groups begin
-     * @param later the keyspaces that the source has, but that were created after the restored
-     *     state
-     * @param access lines that tell the operator which clients the restored stores admit
+     * @param createdLater the keyspaces that the source has, but that were created after the
+     *     restored state
+     * @param accessNotes lines that tell the operator which clients the restored stores admit
      */
-    private record Listed(
+    private record KeyspacesToRestore(
             List<Keyspace> keyspaces,
             KeyspaceSource source,
             CompatVersion version,
-            KeyspaceSource.Later later,
-            List<String> access) {}
+            KeyspaceSource.NewerKeyspaces createdLater,
+            List<String> accessNotes) {}
 
     /**
      * Clears the cluster version in the database if that is newer than {@code compat}, and reads
      * the catalog, which is the main store's list of keyspaces. Warns if the origin lacks their
      * data.
      */
-    private Listed lowerVersionAndReadCatalog(
-            Database database, CompatVersion compat, Written main, Path data) throws IOException {
+    private KeyspacesToRestore clearNewerVersionAndReadCatalog(
+            Database database, CompatVersion compat, RestoredMainStore main, Path data)
+            throws IOException {
         Catalog catalog;
         CompatVersion version;
-        try (WriteTransaction change = database.beginWrite()) {
-            RestoredDatabase.lowerVersion(change, compat);
+        try (WriteTransaction transaction = database.beginWrite()) {
+            RestoredDatabase.clearVersionIfNewer(transaction, compat);
             version =
                     Objects.requireNonNullElse(
-                            CompatVersion.ofCluster(RestoredDatabase.clusterVersion(change)),
+                            CompatVersion.ofCluster(RestoredDatabase.clusterVersion(transaction)),
                             compat);
-            catalog = StoredCatalog.read(change.root());
-            change.commit();
+            catalog = StoredCatalog.read(transaction.root());
+            transaction.commit();
         }
         List<Keyspace> live = StoredCatalog.live(catalog);
         if (main.keyspaces() == null) {
@@ -278,19 +280,19 @@ record SnapshotRestore(UtilContext context) {
                     "They do not run until you bring each back with plinth ctl keyspace restore. A backup, or the file of snapshot save --all-stores, restores all at once");
         }
         KeyspaceSource source = Objects.requireNonNullElse(main.keyspaces(), KeyspaceSource.NONE);
-        return new Listed(
+        return new KeyspacesToRestore(
                 main.keyspaces() == null ? List.of() : live,
                 source,
                 version,
-                source.later(catalog),
-                RestoredAccess.of(catalog, source, data));
+                source.newerKeyspaces(catalog),
+                RestoredAccessReport.describe(catalog, source, data));
     }
 
     /**
      * Completes the main store: puts the new members and cluster IDs into its database, and writes
      * its log.
      */
-    private void writeMain(
+    private void completeMainStore(
             Database database,
             DataDir dir,
             RestoredCluster cluster,
@@ -301,37 +303,37 @@ record SnapshotRestore(UtilContext context) {
         ClusterView members = cluster.members();
         WalMetadata owner = new WalMetadata(cluster.memberId(), keyspaces.clusterId());
         boolean hasKeyspaces = !keyspaces.newClusterIdsByOld().isEmpty();
-        // The database counts one log entry for each member as applied. One more entry tells the
-        // member that the keyspaces were restored too. Without it, the member would assume that the
-        // keyspaces in its catalog have no replicas.
-        long index = members.members().size() + (hasKeyspaces ? 1L : 0);
-        try (WriteTransaction change = database.beginWrite()) {
-            replaceMembersAndBump(change, members, owner.clusterId(), index, bump);
+        // The applied index is normally the number of members: one log entry adds each. An index
+        // that is higher by one tells the member that the keyspaces were restored too. Otherwise,
+        // the member would assume that the keyspaces in its catalog have no replicas.
+        long appliedIndex = members.members().size() + (hasKeyspaces ? 1L : 0);
+        try (WriteTransaction transaction = database.beginWrite()) {
+            replaceMembersAndBump(transaction, members, owner.clusterId(), appliedIndex, bump);
             // A pause of the autopilot was meant for the old cluster, so remove it.
-            RestoredDatabase.endPause(change);
+            RestoredDatabase.endAutopilotPause(transaction);
             if (hasKeyspaces) {
                 StoredCatalog.restore(
-                        change.root(),
+                        transaction.root(),
                         owner.clusterId(),
                         members.members().keySet(),
                         keyspaces.newClusterIdsByOld());
             }
-            change.commit();
+            transaction.commit();
         }
         if (hasKeyspaces) {
             // This log has no entries, and continues after the applied index.
-            RestoredMember.writeAfter(
+            InitialLogFiles.writeFromSnapshot(
                     context.disk(),
                     context.clock(),
                     dir,
                     owner,
                     members,
-                    new SnapshotMetadata(members.confState(), index, RestoredMember.TERM),
+                    new SnapshotMetadata(members.confState(), appliedIndex, InitialLogFiles.TERM),
                     compat,
                     WalOptions.defaults());
         } else {
             // This log has the entries that add the members.
-            RestoredMember.write(
+            InitialLogFiles.write(
                     context.disk(),
                     context.clock(),
                     dir.snap(),
@@ -344,15 +346,16 @@ record SnapshotRestore(UtilContext context) {
     }
 
     /**
-     * Warns if the bumped revision is not above the highest one that clients have seen, which an
-     * earlier restore may have bumped too. This does not raise the bump by itself, because all
-     * members must get the same one, even if the others already run and add to the backup.
+     * Warns if clients have already seen the bumped revision or a higher one. They may have seen a
+     * very high revision if an earlier restore has bumped it. This method does not raise the bump
+     * by itself: all members must use the same bump, and the others may already be running and
+     * adding to the backup.
      */
     private void warnOfSmallBump(KeyspaceSource.State state, long bump) {
-        long lost = state.seenRevision() - state.revision();
-        // The suggested bump is a multiple of the given one, and exceeds the lost revisions by at
-        // least that much.
-        if (bump > 0 && lost >= bump) {
+        long lostRevisions = state.seenRevision() - state.revision();
+        // The suggested bump is the lost revisions, rounded up to a multiple of the given bump,
+        // plus the given bump.
+        if (bump > 0 && lostRevisions >= bump) {
             context.console()
                     .error(
                             String.format(
@@ -362,12 +365,13 @@ record SnapshotRestore(UtilContext context) {
                                             + " delete the data directory, and restore all members with --bump-revision %d",
                                     state.revision() + bump,
                                     state.seenRevision(),
-                                    Math.ceilDiv(lost, bump) * bump + bump));
+                                    Math.ceilDiv(lostRevisions, bump) * bump + bump));
         }
     }
 
     /** Prints the new cluster ID if keyspaces were restored. Throws if any keyspace is missing. */
-    private void reportKeyspaces(KeyspaceRestore.Result result, Listed listed) throws ToolFailure {
+    private void reportKeyspaces(KeyspaceRestore.Result result, KeyspacesToRestore toRestore)
+            throws ToolFailure {
         int count = result.newClusterIdsByOld().size();
         if (count > 0) {
             context.console()
@@ -378,7 +382,9 @@ record SnapshotRestore(UtilContext context) {
                                             MemberIds.text(result.clusterId())));
         }
         MissingKeyspaces.requireNone(
-                result.missing(), listed.later().lost(), listed.source().fromFlags());
+                result.missing(),
+                toRestore.createdLater().lost(),
+                toRestore.source().backupSourceFlags());
     }
 
     /**
@@ -387,8 +393,8 @@ record SnapshotRestore(UtilContext context) {
      */
     private static Object[] logFields(ParsedFlags flags, String from) {
         String data = flags.text("data-dir");
-        String given = data.isEmpty() ? flags.text("name") + ".etcd" : data;
-        Path member = Path.of(given, "member").normalize();
+        String dataDirName = data.isEmpty() ? flags.text("name") + ".etcd" : data;
+        Path member = Path.of(dataDirName, "member").normalize();
         String log = flags.text("wal-dir");
         return new Object[] {
             "path",
@@ -396,7 +402,7 @@ record SnapshotRestore(UtilContext context) {
             "wal-dir",
             log.isEmpty() ? member.resolve("wal") : log,
             "data-dir",
-            given,
+            dataDirName,
             "snap-dir",
             member.resolve("snap"),
             "initial-memory-map-size",
@@ -407,12 +413,16 @@ record SnapshotRestore(UtilContext context) {
     // ---------------------------------------------------------------- the database
 
     private void replaceMembersAndBump(
-            WriteTransaction change, ClusterView members, long clusterId, long index, long bump) {
+            WriteTransaction transaction,
+            ClusterView members,
+            long clusterId,
+            long appliedIndex,
+            long bump) {
         context.log().info("Trimming membership information from the backend...");
-        RestoredDatabase.setMembers(change, members, index);
-        Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
+        RestoredDatabase.setMembers(transaction, members, appliedIndex);
+        Bucket meta = transaction.createBucketIfMissing(SchemaBucket.META.nameBytes());
         if (bump != 0) {
-            byte[] latest = addBumpEntry(change, bump);
+            byte[] latest = addBumpEntry(transaction, bump);
             meta.put(MetaKeys.scheduledCompactRevision(), latest);
         }
         for (ClusterMember member : members.list()) {
@@ -433,11 +443,11 @@ record SnapshotRestore(UtilContext context) {
     }
 
     /**
-     * Adds an empty entry to the bucket of keys that is {@code bump} revisions after the last one,
-     * and returns its encoded revision.
+     * Adds an empty entry to the bucket {@code key}, at the latest revision plus {@code bump}.
+     * Returns that revision in encoded form.
      */
-    private byte[] addBumpEntry(WriteTransaction change, long bump) {
-        long latest = RevisionBump.latest(change);
+    private byte[] addBumpEntry(WriteTransaction transaction, long bump) {
+        long latest = RevisionBump.latestRevision(transaction);
         long bumped = Math.addExact(latest, bump);
         context.log()
                 .info(
@@ -449,7 +459,7 @@ record SnapshotRestore(UtilContext context) {
                         "new-latest-revision",
                         bumped);
         byte[] revision = RevisionKey.encode(bumped, /* sub= */ 0, /* tombstone= */ false);
-        change.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(revision, EMPTY);
+        transaction.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(revision, EMPTY);
         context.log().info("marking revision compacted", "revision", bumped);
         return revision;
     }

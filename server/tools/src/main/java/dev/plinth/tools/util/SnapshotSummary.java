@@ -59,7 +59,7 @@ record SnapshotSummary(UtilContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         String name = flags.onlyArgument("snapshot status requires exactly one argument");
-        boolean isOldFormat = UtilContext.compat(flags) == CompatVersion.V3_5;
+        boolean isV35Format = UtilContext.compatVersion(flags) == CompatVersion.V3_5;
         Path path = context.requireFile(name);
         try (SnapshotArchive archive = SnapshotArchive.open(path)) {
             if (archive != null) {
@@ -69,11 +69,11 @@ record SnapshotSummary(UtilContext context) {
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
-        Report report;
+        CommandReport report;
         try (Database database = context.openReadOnly(path, flags);
                 ReadTransaction read = database.beginRead()) {
             requireIntact(read);
-            report = isOldFormat ? oldReport(read) : report(read);
+            report = isV35Format ? v35Report(read) : report(read);
         } catch (DatabaseException | StoreCorruptedException e) {
             throw ToolFailure.of(e);
         } catch (InvalidProtocolBufferException e) {
@@ -107,9 +107,9 @@ record SnapshotSummary(UtilContext context) {
             // Each value has three names: for a table, for --write-out=fields, and for JSON.
             context.print(
                     flags,
-                    new Report()
-                            .text("store", "Store", "store", store.getKey())
-                            .number(
+                    new CommandReport()
+                            .addText("store", "Store", "store", store.getKey())
+                            .addNumber(
                                     "total size",
                                     "Size",
                                     "totalSize",
@@ -124,8 +124,9 @@ record SnapshotSummary(UtilContext context) {
 
     private static boolean isIntact(SnapshotArchive archive, ZipEntry entry) throws IOException {
         try (InputStream in = archive.zip().getInputStream(entry)) {
-            SavedSnapshot read = SavedSnapshot.copy(in, OutputStream.nullOutputStream(), _ -> {});
-            return Arrays.equals(read.expected(), read.found());
+            SavedSnapshot checksums =
+                    SavedSnapshot.copy(in, OutputStream.nullOutputStream(), _ -> {});
+            return Arrays.equals(checksums.storedChecksum(), checksums.computedChecksum());
         } catch (ZipException | EOFException _) {
             return false;
         }
@@ -145,7 +146,8 @@ record SnapshotSummary(UtilContext context) {
     }
 
     /** Returns the report of etcdutl 3.6 and later, which counts only the live keys. */
-    private static Report report(ReadTransaction read) throws InvalidProtocolBufferException {
+    private static CommandReport report(ReadTransaction read)
+            throws InvalidProtocolBufferException {
         Set<ByteString> live = new HashSet<>();
         Bucket keys = read.root().bucket(SchemaBucket.KEY.nameBytes());
         if (keys != null) {
@@ -166,27 +168,28 @@ record SnapshotSummary(UtilContext context) {
                 }
             }
         }
-        return commonReport(read, live.size()).text("version", "Version", "version", version(read));
+        return commonReport(read, live.size())
+                .addText("version", "Version", "version", version(read));
     }
 
     /**
      * Returns the report of etcdutl 3.5, which counts every entry of every bucket as a key and has
      * no version.
      */
-    private static Report oldReport(ReadTransaction read) {
+    private static CommandReport v35Report(ReadTransaction read) {
         LongAdder entries = new LongAdder();
         forEachBucket(read, (_, bucket) -> forEachEntry(bucket, _ -> entries.increment()));
         return commonReport(read, entries.sum());
     }
 
-    private static Report commonReport(ReadTransaction read, long keys) {
+    private static CommandReport commonReport(ReadTransaction read, long keys) {
         long hash = hash(read);
         long size = read.sizeBytes();
-        return new Report()
-                .number("hash", "Hash", "hash", Long.toHexString(hash), Long.toString(hash))
-                .number("revision", "Revision", "revision", revision(read))
-                .number("total keys", "Keys", "totalKey", keys)
-                .number(
+        return new CommandReport()
+                .addNumber("hash", "Hash", "hash", Long.toHexString(hash), Long.toString(hash))
+                .addNumber("revision", "Revision", "revision", revision(read))
+                .addNumber("total keys", "Keys", "totalKey", keys)
+                .addNumber(
                         "total size",
                         "Size",
                         "totalSize",

@@ -19,15 +19,15 @@ import org.jspecify.annotations.Nullable;
  * keyspace. The tools use it to compare such stores, and to copy one with all its writes.
  *
  * @param directory its data directory
- * @param log the folder with its log
+ * @param logFolder the folder with its log
  */
-record StoppedStore(UtilContext context, Path directory, Path log) {
+record StoppedStore(UtilContext context, Path directory, Path logFolder) {
     private static final Path DATABASE = Path.of("member/snap/db");
     private static final long LOCK_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /**
-     * Creates the store of a data directory, and finds its log. A keyspace's log is in a folder
-     * below the member's {@code --wal-dir}.
+     * Returns a reader for the store in a data directory, and finds its log. A keyspace's log is in
+     * a folder below the member's {@code --wal-dir}.
      *
      * @param walDir the member's {@code --wal-dir}; null if it has none
      */
@@ -37,7 +37,8 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
                 walDir == null
                         ? directory.resolve("member/wal")
                         : isReplica(context, directory)
-                                ? replicas(context, directory, walDir).logOf(directory.toRealPath())
+                                ? replicas(context, directory, walDir)
+                                        .walDirOf(directory.toRealPath())
                                 : walDir;
         return new StoppedStore(context, directory, log);
     }
@@ -46,7 +47,7 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
     static boolean isReplica(UtilContext context, Path directory) throws IOException {
         return isDataDirectory(directory)
                 && replicas(context, directory, /* walDir= */ null)
-                        .replicaIn(directory)
+                        .replicaIdIn(directory)
                         .isPresent();
     }
 
@@ -57,8 +58,8 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
     }
 
     /**
-     * Returns the data directory if the file is its {@code member/snap/db}; null for any other
-     * file.
+     * If the file is {@code DIR/member/snap/db}, returns the data directory {@code DIR}. Returns
+     * null for any other file.
      */
     static @Nullable Path directoryOf(Path file) {
         Path absolute = AbsolutePath.of(file);
@@ -70,8 +71,8 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
         }
         Path directory = AbsolutePath.of(absolute.resolveSibling("../.."));
         try {
-            // A path that leads through a link into these folders does not show their names, so
-            // compare the folders themselves.
+            // If the path goes through a symbolic link, it may not contain the names member/snap.
+            // So compare the folders themselves.
             return absolute.endsWith("db")
                             && Files.isSameFile(
                                     directory.resolve("member/snap"), absolute.resolveSibling(""))
@@ -91,10 +92,10 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
      *
      * @throws IOException if the files are damaged, missing or in use
      */
-    Survivor survey() throws IOException {
+    Survivor inspect() throws IOException {
         try (Database database = open()) {
             return SurvivorReader.read(
-                    directory.toString(), /* walDir= */ null, database, log, readLog());
+                    directory.toString(), /* walDir= */ null, database, logFolder, readLog());
         }
     }
 
@@ -104,15 +105,15 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
      * @throws IOException if the files are damaged, missing or in use
      */
     LogReplay.Result copyTo(Path copy) throws IOException, ToolFailure {
-        try (Database locked = open()) {
+        try (Database database = open()) {
             Replay entries = readLog();
             // If the member had received its leader's snapshot but not yet installed it, that file
             // is newer than the database.
-            Path received = SurvivorReader.receivedSnapshot(locked, entries);
-            Path newest = Files.exists(received) ? received : locked.path();
-            SnapshotCopy.copy(newest, copy, /* skipsCheck= */ true, context.console());
+            Path received = SurvivorReader.receivedSnapshotPath(database, entries);
+            Path newest = Files.exists(received) ? received : database.path();
+            SnapshotCopy.copy(newest, copy, /* skipsHashCheck= */ true, context.console());
             // Check the pages of the copy, if the original has page checksums beside it.
-            CopiedChecksums.require(context.disk(), newest, copy);
+            DatabaseCopyVerifier.verifyPages(context.disk(), newest, copy);
             return LogReplay.apply(context.disk(), context.clock(), context.log(), copy, entries);
         }
     }
@@ -122,7 +123,7 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
             return Database.open(
                     context.disk(),
                     directory.resolve(DATABASE),
-                    StoppedReplicas.DATABASE
+                    StoppedReplicas.DATABASE_OPTIONS
                             .withReadOnly(true)
                             .withLockWait(LockWait.upTo(LOCK_WAIT_NANOS, context.clock())));
         } catch (DatabaseException.LockTimeout e) {
@@ -137,12 +138,12 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
     }
 
     private Replay readLog() throws IOException {
-        if (!Files.isDirectory(log)) {
+        if (!Files.isDirectory(logFolder)) {
             throw new IOException(
                     "there is no log in "
-                            + log
+                            + logFolder
                             + "; if the member has a --wal-dir, give that flag");
         }
-        return MemberLog.read(context.disk(), log);
+        return MemberLog.read(context.disk(), logFolder);
     }
 }

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  * @param lastTerm the term of the entry at {@code lastIndex}
  * @param lastIndex the index of the last entry in the log, or in the database if that is further
  * @param commitIndex the index of the last entry that the member knew to be committed
- * @param hasLostLog whether the log ends before the database's last entry, so that it may lack
- *     entries that the member had acknowledged
- * @param written when the log was last changed
+ * @param hasIncompleteLog whether the log ends before the database's last entry, so that it may
+ *     lack entries that the member had acknowledged
+ * @param logModifiedTime when the log was last changed
  * @param members the cluster as of {@code commitIndex}
  */
 record Survivor(
@@ -28,6 +28,6 @@ record Survivor(
         long lastTerm,
         long lastIndex,
         long commitIndex,
-        boolean hasLostLog,
-        Instant written,
+        boolean hasIncompleteLog,
+        Instant logModifiedTime,
         List<ClusterMember> members) {}

@@ -53,8 +53,8 @@ final class SurvivorReader {
     /**
      * Reads the database and the log of one data directory.
      *
-     * @param dataDir the data directory as the user gave it; like {@code walDir}, it is only passed
-     *     on to the result
+     * @param dataDir the data directory as the user gave it. It and {@code walDir} are only copied
+     *     into the result
      * @param logFolder the folder that {@code log} was read from
      * @throws IOException if a file is damaged
      */
@@ -64,10 +64,10 @@ final class SurvivorReader {
         SurvivorReader reader = new SurvivorReader();
         try {
             reader.readDatabase(database);
-            long commit =
+            long commitIndex =
                     Math.max(reader.appliedIndex, log.state().map(LogState::commit).orElse(0L));
             if (reader.appliedIndex < log.snapshot().index()
-                    && !Files.exists(receivedSnapshot(database, log))) {
+                    && !Files.exists(receivedSnapshotPath(database, log))) {
                 throw new IOException(
                         String.format(
                                 Locale.ROOT,
@@ -76,12 +76,12 @@ final class SurvivorReader {
                                 log.snapshot().index()));
             }
             for (LogEntry entry : log.entries()) {
-                if (entry.index() > reader.appliedIndex && entry.index() <= commit) {
+                if (entry.index() > reader.appliedIndex && entry.index() <= commitIndex) {
                     reader.applyToMembers(Entry.decode(entry.bytes(), 0, entry.bytes().length));
                 }
             }
             WalMetadata owner = WalMetadata.decode(log.metadata());
-            boolean hasLostLog = reader.appliedIndex > log.lastIndex();
+            boolean hasIncompleteLog = reader.appliedIndex > log.lastIndex();
             long logTerm =
                     log.entries().isEmpty()
                             ? log.snapshot().term()
@@ -93,8 +93,8 @@ final class SurvivorReader {
                     owner.memberId(),
                     Math.max(logTerm, reader.appliedTerm),
                     Math.max(log.lastIndex(), reader.appliedIndex),
-                    commit,
-                    hasLostLog,
+                    commitIndex,
+                    hasIncompleteLog,
                     Files.getLastModifiedTime(Objects.requireNonNullElse(log.endFile(), logFolder))
                             .toInstant(),
                     List.copyOf(reader.members.values()));
@@ -110,7 +110,7 @@ final class SurvivorReader {
      * The path of the snapshot that the member received from its leader. The file exists if the
      * member stopped before it had installed that snapshot.
      */
-    static Path receivedSnapshot(Database database, Replay log) {
+    static Path receivedSnapshotPath(Database database, Replay log) {
         return database.path().resolveSibling("%016x.snap.db".formatted(log.snapshot().index()));
     }
 
@@ -122,8 +122,8 @@ final class SurvivorReader {
                 throw new IOException(database.path() + ": " + findings.getFirst());
             }
             Bucket meta = read.root().bucket(SchemaBucket.META.nameBytes());
-            appliedIndex = number(meta, MetaKeys.consistentIndex());
-            appliedTerm = number(meta, MetaKeys.term());
+            appliedIndex = readLongOrZero(meta, MetaKeys.consistentIndex());
+            appliedTerm = readLongOrZero(meta, MetaKeys.term());
             Bucket stored = read.root().bucket(SchemaBucket.MEMBERS.nameBytes());
             if (stored != null) {
                 Cursor cursor = stored.cursor();
@@ -134,7 +134,7 @@ final class SurvivorReader {
         }
     }
 
-    private static long number(@Nullable Bucket meta, byte[] key) {
+    private static long readLongOrZero(@Nullable Bucket meta, byte[] key) {
         MemorySegment value = meta == null ? null : meta.get(key);
         return value == null || value.byteSize() != Long.BYTES
                 ? 0
@@ -178,7 +178,7 @@ final class SurvivorReader {
     }
 
     private void applyToMembers(ConfChange change) {
-        // The context describes the member. A change without one is treated as a removal.
+        // The context describes the member. A change without a context is treated as a removal.
         Bytes context = change.context();
         if (change.type() == ConfChangeType.REMOVE_NODE || context == null) {
             members.remove(change.nodeId());

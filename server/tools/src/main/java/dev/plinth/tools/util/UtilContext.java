@@ -33,7 +33,7 @@ import java.util.Map;
  *
  * @param clock times the waits for file locks, and dates the log lines
  * @param directory the directory against which relative paths are resolved
- * @param log writes to the error stream the messages that etcdutl logs too
+ * @param log goes to the error stream. It is for the messages that etcdutl logs too
  */
 record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log log) {
     static final String COMPAT_VERSION = "compat-version";
@@ -41,7 +41,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
     private static final String TABLE = "table";
 
     /** How long an unlimited wait for a lock lasts before the user is told of it. */
-    private static final long NOTICE_NANOS = 500_000_000;
+    private static final long LOCK_NOTICE_NANOS = 500_000_000;
 
     /** Creates a context with a log in the machine's time zone. */
     UtilContext(Disk disk, Clock clock, Path directory, Console console) {
@@ -99,11 +99,11 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
     LockWait lockWait(ParsedFlags flags) {
         long timeout = flags.nanos("timeout");
         return timeout == 0
-                ? LockWait.forever(clock).withNotice(NOTICE_NANOS, this::tellLocked)
+                ? LockWait.forever(clock).withNotice(LOCK_NOTICE_NANOS, this::printLockNotice)
                 : LockWait.upTo(timeout, clock);
     }
 
-    private void tellLocked() {
+    private void printLockNotice() {
         console.error(
                 "the database is locked by another process, perhaps a running member; waiting for it"
                         + " to exit");
@@ -133,14 +133,14 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
      * Defragments a member's database. The new file gets the owner of the old one: if root runs the
      * command, the service must still be able to open its database.
      */
-    void rewrite(Path path, ParsedFlags flags, OfflineDefragmentation.Progress progress)
+    void defragment(Path path, ParsedFlags flags, OfflineDefragmentation.Progress progress)
             throws IOException {
-        Map<String, Object> before =
+        Map<String, Object> ownerBefore =
                 Files.exists(path) ? Files.readAttributes(path, "unix:uid,gid") : Map.of();
         OfflineDefragmentation.rewrite(disk, path, databaseOptions(flags), progress);
-        Map<String, Object> after = Files.readAttributes(path, "unix:uid,gid");
-        for (Map.Entry<String, Object> owner : before.entrySet()) {
-            if (!owner.getValue().equals(after.get(owner.getKey()))) {
+        Map<String, Object> ownerAfter = Files.readAttributes(path, "unix:uid,gid");
+        for (Map.Entry<String, Object> owner : ownerBefore.entrySet()) {
+            if (!owner.getValue().equals(ownerAfter.get(owner.getKey()))) {
                 try {
                     Files.setAttribute(path, "unix:" + owner.getKey(), owner.getValue());
                 } catch (IOException e) {
@@ -159,7 +159,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         return Backend.databaseOptions().withLockWait(lockWait(flags));
     }
 
-    void print(ParsedFlags flags, Report report) throws ToolFailure {
+    void print(ParsedFlags flags, CommandReport report) throws ToolFailure {
         String format = flags.text("write-out");
         console.print(
                 switch (format) {
@@ -178,13 +178,13 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
     }
 
     /** The etcd version whose formats to use, from {@code --compat-version}. */
-    static CompatVersion compat(ParsedFlags flags) throws ToolFailure {
+    static CompatVersion compatVersion(ParsedFlags flags) throws ToolFailure {
         String text = flags.text(COMPAT_VERSION);
         for (CompatVersion each : CompatVersion.values()) {
-            if (each.minor().equals(text)) {
+            if (each.majorMinor().equals(text)) {
                 return each;
             }
         }
-        throw ToolFailure.arguments("--compat-version must be 3.5, 3.6 or 3.7, not " + text);
+        throw ToolFailure.badArguments("--compat-version must be 3.5, 3.6 or 3.7, not " + text);
     }
 }

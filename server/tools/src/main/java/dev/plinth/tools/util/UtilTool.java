@@ -7,7 +7,7 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.HelpCommand;
 import dev.plinth.cli.ManualCommand;
-import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.RawProcessInput;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.walio.io.Clock;
@@ -36,7 +36,7 @@ public final class UtilTool {
                             "time to wait for the lock of the database file; 0 waits forever"),
                     Flag.text(
                             UtilContext.COMPAT_VERSION,
-                            CompatVersion.V3_7.minor(),
+                            CompatVersion.V3_7.majorMinor(),
                             "version of etcdutl to emulate: 3.5, 3.6 or 3.7. Determines how snapshot"
                                     + " restore writes the log, and what snapshot status counts and"
                                     + " prints (not a flag of etcdutl)"));
@@ -53,8 +53,8 @@ public final class UtilTool {
                         new SystemClock(),
                         Path.of(""),
                         console,
-                        ProcessWords.environment(),
-                        ProcessWords.of(words));
+                        RawProcessInput.environment(),
+                        RawProcessInput.arguments(words));
         Runtime.getRuntime().halt(code);
     }
 
@@ -85,7 +85,7 @@ public final class UtilTool {
         DatabaseCommands database = new DatabaseCommands(context);
         Command root =
                 new Command("etcdutl", "An administrative command line tool for etcd3.")
-                        .inheritedFlags(GLOBAL_FLAGS);
+                        .inheritableFlags(GLOBAL_FLAGS);
         return root.add(
                 new BackupCommands(context, environment).command(),
                 new CertsCommand(context, environment).command(),
@@ -109,7 +109,7 @@ public final class UtilTool {
         return new Command("version", "Prints the version of etcdutl")
                 .does(_ -> {
                     console.println("etcdutl version: " + CompatVersion.V3_7.release());
-                    console.println("API version: " + CompatVersion.V3_7.minor());
+                    console.println("API version: " + CompatVersion.V3_7.majorMinor());
                 });
     }
 }

@@ -50,13 +50,13 @@ record VerifyCommand(UtilContext context) {
                 flags.text("wal-dir").isEmpty()
                         ? data.resolve("member").resolve("wal")
                         : context.path(flags.text("wal-dir"));
-        Path database = DatabaseCommands.database(data);
+        Path database = DatabaseCommands.databaseFile(data);
         if (!Files.exists(database)) {
             // As in etcdutl, this is no error: a member that has never run has no database.
             return;
         }
         // If the directory has keyspaces, print that they are left out.
-        MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
+        MainStoreNote.printForDataDirectory(data, context.console(), "--data-dir");
         Replay log;
         try {
             log = MemberLog.read(context.disk(), logFolder);
@@ -64,7 +64,7 @@ record VerifyCommand(UtilContext context) {
             throw ToolFailure.error("failed to read WAL: " + e.getMessage());
         }
         LogState state = log.state().orElse(null);
-        long commit = state == null ? 0 : state.commit();
+        long commitIndex = state == null ? 0 : state.commit();
         long logTerm = state == null ? 0 : state.term();
         requireIntactPages(database, flags);
         try (Backend backend = context.openBackend(database, flags)) {
@@ -72,18 +72,30 @@ record VerifyCommand(UtilContext context) {
             long term = backend.consistentTerm();
             if (flags.isOn("exact-index")) {
                 require(
-                        index == commit,
+                        index == commitIndex,
                         "ConsistentIndex",
                         index,
                         "==",
                         "HardState.commit",
-                        commit);
+                        commitIndex);
                 require(term == logTerm, "Term", term, "==", "HardState.term", logTerm);
             }
-            require(index <= commit, "ConsistentIndex", index, "<=", "HardState.commit", commit);
+            require(
+                    index <= commitIndex,
+                    "ConsistentIndex",
+                    index,
+                    "<=",
+                    "HardState.commit",
+                    commitIndex);
             require(term <= logTerm, "Term", term, "<=", "HardState.term", logTerm);
-            long snapshot = log.snapshot().index();
-            require(index >= snapshot, "ConsistentIndex", index, ">=", "snapshot.index", snapshot);
+            long snapshotIndex = log.snapshot().index();
+            require(
+                    index >= snapshotIndex,
+                    "ConsistentIndex",
+                    index,
+                    ">=",
+                    "snapshot.index",
+                    snapshotIndex);
         } catch (DatabaseException | StoreCorruptedException e) {
             throw ToolFailure.of(e);
         }
@@ -98,9 +110,9 @@ record VerifyCommand(UtilContext context) {
                             page.error().getMessage()
                                     + "; affected keys: "
                                     + DamagedKeys.of(page)));
-            // The check reads all pages, which reports wrong checksums to the listener above. Its
-            // own findings are ignored: damage that no checksum shows is reported when the file is
-            // opened for writing.
+            // The check runs only to read all pages, so that the listener above hears of wrong
+            // checksums. The check's findings are ignored: damage that no checksum shows is
+            // reported when the file is opened for writing.
             read.check(CheckOptions.wholeFile(), _ -> {});
             if (!database.hasFoundChecksums()) {
                 context.console()
@@ -120,18 +132,23 @@ record VerifyCommand(UtilContext context) {
      * value of the database with one of the log.
      */
     private static void require(
-            boolean holds, String name, long value, String relation, String other, long expected)
+            boolean holds,
+            String databaseField,
+            long databaseValue,
+            String relation,
+            String logField,
+            long logValue)
             throws ToolFailure {
         if (!holds) {
             throw ToolFailure.error(
                     String.format(
                             Locale.ROOT,
                             "backend.%s (%d) expected %s WAL.%s (%d)",
-                            name,
-                            value,
+                            databaseField,
+                            databaseValue,
                             relation,
-                            other,
-                            expected));
+                            logField,
+                            logValue));
         }
     }
 }

@@ -21,7 +21,7 @@ import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.ContentCheck;
 import dev.plinth.server.backup.restore.HistoryChoice;
-import dev.plinth.server.backup.restore.HistoryChoice.Extent;
+import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
 import dev.plinth.server.backup.restore.HistorySummary;
 import dev.plinth.server.backup.restore.KeyCollector;
 import dev.plinth.server.backup.restore.RestoreGoal;
@@ -124,7 +124,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
     }
 
     List<String> histories() throws IOException {
-        return new HistoryChoice(archive()).named("").stream().map(Extent::name).toList();
+        return new HistoryChoice(archive()).named("").stream().map(Candidate::name).toList();
     }
 
     /** Reads all objects of a history, like {@code backup verify}. */
@@ -161,7 +161,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
             entries.stream().skip(member.backend.consistentIndex()).forEach(member::apply);
             members.add(member);
             commit(_ -> {});
-            member.backup.announced();
+            member.backup.onMemberAnnounced();
             return member;
         }
 
@@ -244,7 +244,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
                             journal,
                             BackupSite.this::archive,
                             schedule,
-                            new Backup.Member(
+                            new Backup.MemberParts(
                                     this,
                                     () -> backend,
                                     BackupSite.this,
@@ -265,7 +265,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
             byte[] data = ByteBuffer.allocate(Long.BYTES).putLong(entry.requestId()).array();
             ApplyLoop.EntryApplier applier = (_, _, _, _) -> entry.effect().accept(this);
             backend.beginEntry(backend.consistentIndex() + 1, 1);
-            journal.around(applier).apply(data, 0, data.length, true);
+            journal.recordingApplier(applier).apply(data, 0, data.length, true);
             backend.endEntry();
         }
 
@@ -291,7 +291,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
 
         boolean step() {
             boolean hasUploaded = backup.upload();
-            return backup.keepUp() || hasUploaded;
+            return backup.maintain() || hasUploaded;
         }
 
         /** Works once a minute for a while. */
@@ -332,7 +332,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         }
 
         @Override
-        public String cluster() {
+        public String clusterId() {
             return cluster.id;
         }
 
@@ -342,7 +342,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         }
 
         @Override
-        public boolean isSuspect() {
+        public boolean mayHaveCorruptData() {
             return cluster.suspects.contains(this);
         }
 
@@ -405,7 +405,7 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
     Moment replay(String history, RestoreGoal goal, BackupReplay.Receiver receiver)
             throws IOException {
         Archive archive = archive();
-        Extent chosen = new HistoryChoice(archive).choose(history, goal, this::warn);
+        Candidate chosen = new HistoryChoice(archive).choose(history, goal, this::warn);
         return new BackupReplay(archive, chosen.history(), goal, receiver, this).run();
     }
 

@@ -30,13 +30,15 @@ class BackupUrlTest {
         Map<String, String> environment = new HashMap<>(KEY);
         environment.put("AWS_ENDPOINT_URL", "http://127.0.0.1:1");
         environment.put("AWS_REGION", "far");
-        S3Location location = BackupUrl.s3("s3://bucket/a/b%20c/?region=near", environment);
+        S3Location location = BackupUrl.parseS3("s3://bucket/a/b%20c/?region=near", environment);
         assertThat(location.bucket()).isEqualTo("bucket");
         assertThat(location.prefix()).isEqualTo("a/b c/");
         assertThat(location.endpoint()).hasToString("http://127.0.0.1:1");
         assertThat(location.region()).isEqualTo("near");
-        assertThat(location.credentials()).isEqualTo(new S3Location.GivenKey("id", "hidden", ""));
-        assertThat(BackupUrl.s3("s3://bucket?credentials-file=/key", environment).credentials())
+        assertThat(location.credentials()).isEqualTo(new S3Location.AccessKey("id", "hidden", ""));
+        assertThat(
+                        BackupUrl.parseS3("s3://bucket?credentials-file=/key", environment)
+                                .credentials())
                 .isEqualTo(new S3Location.KeyInFile(Path.of("/key"), "default"));
     }
 
@@ -51,7 +53,7 @@ class BackupUrlTest {
                                 "https://localhost/storage/v1/s3/",
                                         "https://localhost/storage/v1/s3")
                         .entrySet()) {
-            assertThat(BackupUrl.s3("s3://b?endpoint=" + written.getKey(), KEY).endpoint())
+            assertThat(BackupUrl.parseS3("s3://b?endpoint=" + written.getKey(), KEY).endpoint())
                     .hasToString(written.getValue());
         }
     }
@@ -69,7 +71,7 @@ class BackupUrlTest {
                         "style=host", "needs an endpoint with a name")
                 .forEach((parameter, message) ->
                         assertThatThrownBy(() ->
-                                        BackupUrl.s3(
+                                        BackupUrl.parseS3(
                                                 "s3://b?endpoint=127.0.0.1:1&" + parameter, KEY))
                                 .hasMessageContaining(message)
                                 .hasMessageNotContaining("hidden"));

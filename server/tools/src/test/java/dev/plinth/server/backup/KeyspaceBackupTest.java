@@ -78,8 +78,8 @@ class KeyspaceBackupTest {
         KeyspaceBackup driver =
                 new KeyspaceBackup(member.backup, tasks::add, tasks::add, this::after);
         member.journal.onEntry(() -> {
-            pool.balance();
-            driver.applied();
+            pool.enforceBudget();
+            driver.onEntryApplied();
         });
         member.leads = true;
         driver.announced();
@@ -136,7 +136,7 @@ class KeyspaceBackupTest {
 
     private String get(String keyspace, RestoreGoal goal) throws IOException {
         HistoryChoice choice = new HistoryChoice(site.archive());
-        choice.keepKeyspace(keyspace);
+        choice.restrictToKeyspace(keyspace);
         return site.get(choice.choose("", goal, site::warn).name(), goal, "k");
     }
 
@@ -145,7 +145,7 @@ class KeyspaceBackupTest {
         Group shop = new Group("a");
         int places = site.copies.availablePermits();
         shop.cluster.suspects.add(shop.member);
-        long index = shop.member.backup.hurry(true);
+        long index = shop.member.backup.requestBackupNow(true);
         pass(HOUR);
 
         assertThat(shop.member.backup.status().copyIndex()).isLessThan(index);
@@ -189,7 +189,7 @@ class KeyspaceBackupTest {
                         tasks::add,
                         this::after,
                         () -> {
-                            watch.turn(running);
+                            watch.poll(running);
                             return TimeUnit.MINUTES.toNanos(1);
                         })
                 .wake();
@@ -303,7 +303,7 @@ class KeyspaceBackupTest {
 
     private String getIfIdle(String keyspace, RestoreGoal goal) throws IOException {
         HistoryChoice choice = new HistoryChoice(site.archive());
-        choice.keepKeyspace(keyspace);
+        choice.restrictToKeyspace(keyspace);
         choice.allowIdleEnd();
         KeyCollector found = new KeyCollector(BackupSite.bytes("k"), false);
         var _ =
@@ -417,7 +417,7 @@ class KeyspaceBackupTest {
             shop.put(Integer.toString(i).repeat(9000));
         }
         site.target.exceedsShare = name -> name.contains(refused);
-        var _ = shop.member.backup.hurry(/* withCopy= */ true);
+        var _ = shop.member.backup.requestBackupNow(/* withCopy= */ true);
         pass(2 * MINUTE);
         assertThat(shop.member.backup.status().toString()).contains("the other stores");
         assertThat(site.copies.drainPermits()).isEqualTo(places);

@@ -195,12 +195,12 @@ class ProvenBackupTest {
         put(leader, "first");
         put(leader, "waits");
         assertThat(leader.metric("revision")).isLessThan(3);
-        long index = leader.backup.hurry(false);
+        long index = leader.backup.requestBackupNow(false);
         leader.work();
         assertThat(leader.backup.status().checkedIndex()).isGreaterThanOrEqualTo(index);
         assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("waits");
         assertThat(site.target.names("/copies/")).hasSize(1);
-        index = leader.backup.hurry(true);
+        index = leader.backup.requestBackupNow(true);
         leader.work();
         assertThat(leader.backup.status().copyIndex()).isGreaterThanOrEqualTo(index);
         assertThat(site.target.names("/copies/")).hasSize(2);

@@ -20,7 +20,7 @@ import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.tools.backup.BackupKeyspaces;
-import dev.plinth.tools.backup.KeyspaceSource.LackingException;
+import dev.plinth.tools.backup.KeyspaceSource.MissingDataException;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
@@ -186,7 +186,7 @@ class RestoredKeyspacesTest {
                         .with(listed("back", 0xb, Keyspace.State.DELETED))
                         .with(listed("brief", 0xc, Keyspace.State.DELETED));
 
-        assertThat(source(end).later(restored).lost()).containsExactly("back", "new");
+        assertThat(source(end).newerKeyspaces(restored).lost()).containsExactly("back", "new");
     }
 
     @Test
@@ -195,7 +195,7 @@ class RestoredKeyspacesTest {
         // Reading through a link to itself fails, even for root.
         Files.createSymbolicLink(backups().resolve("keyspaces/shop"), Path.of("shop"));
 
-        assertThat(source(site.millis).later(Catalog.EMPTY).lost()).isEmpty();
+        assertThat(source(site.millis).newerKeyspaces(Catalog.EMPTY).lost()).isEmpty();
         assertThat(output()).contains("cannot tell whether keyspace shop").doesNotContain("empty");
     }
 
@@ -222,11 +222,11 @@ class RestoredKeyspacesTest {
         restarted.work();
         List<String> segments = site.archive().segments();
         assertThat(segments).hasSize(2);
-        site.target.objects.put(SegmentLabel.name(segments.getLast()), new byte[1]);
+        site.target.objects.put(SegmentLabel.objectName(segments.getLast()), new byte[1]);
         moveTo("keyspaces/shop");
 
         assertThatThrownBy(() -> source(site.millis).find(shop()))
-                .isInstanceOf(LackingException.class)
+                .isInstanceOf(MissingDataException.class)
                 .hasMessageContaining("/label is missing or damaged");
     }
 
@@ -239,7 +239,7 @@ class RestoredKeyspacesTest {
 
         site.useKeys(current);
         assertThatThrownBy(() -> source(site.millis).find(shop()).writeTo(folder.resolve("a")))
-                .isInstanceOf(LackingException.class)
+                .isInstanceOf(MissingDataException.class)
                 .hasMessageContaining("is encrypted with the key");
         site.useKeys(current + "\n" + old);
         assertThat(source(site.millis).find(shop()).writeTo(folder.resolve("b")).revision())

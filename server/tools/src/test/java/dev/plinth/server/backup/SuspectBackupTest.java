@@ -79,7 +79,7 @@ class SuspectBackupTest {
         Member leader = cluster.startLeader();
         cluster.suspects.add(leader);
 
-        long index = leader.backup.hurry(true);
+        long index = leader.backup.requestBackupNow(true);
         leader.work();
 
         assertThat(leader.backup.status().checkedIndex()).isGreaterThanOrEqualTo(index);

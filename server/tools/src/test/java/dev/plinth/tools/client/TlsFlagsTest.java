@@ -36,7 +36,7 @@ class TlsFlagsTest {
     @ParameterizedTest
     @ValueSource(strings = {"rsa", "ec", "ed25519"})
     void eachCommonFormatIsRead(String kind) throws IOException, GeneralSecurityException {
-        assertThat(of(kind, kind).context().isClient()).isTrue();
+        assertThat(of(kind, kind).grpcContext().isClient()).isTrue();
     }
 
     @ParameterizedTest
@@ -67,11 +67,11 @@ class TlsFlagsTest {
     @Test
     void missingFileIsReported() {
         TlsFiles files = TlsFlags.files("", "", "none.pem", false);
-        assertThatThrownBy(files::context)
+        assertThatThrownBy(files::grpcContext)
                 .isInstanceOfSatisfying(
                         IOException.class,
                         refusal ->
-                                assertThat(TlsFlags.text(refusal))
+                                assertThat(TlsFlags.errorText(refusal))
                                         .isEqualTo("open none.pem: no such file or directory"));
         TlsConfig config = TlsConfig.trusting(Path.of("none.pem"));
         assertThatThrownBy(() -> PlinthClient.builder(ownAddress()).tls(config).build().close())
@@ -84,7 +84,7 @@ class TlsFlagsTest {
 
     @Test
     void anEncryptedKeyIsCalledThat() {
-        assertThatThrownBy(() -> of("rsa", "encrypted").context())
+        assertThatThrownBy(() -> of("rsa", "encrypted").grpcContext())
                 .hasMessageContaining("the private key is encrypted");
     }
 }

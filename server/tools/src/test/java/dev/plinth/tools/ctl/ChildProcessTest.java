@@ -22,7 +22,7 @@ class ChildProcessTest {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
-    private ChildProcess.End run(String... words) throws IOException {
+    private ChildProcess.ExitStatus run(String... words) throws IOException {
         Console console = Console.of(InputStream.nullInputStream(), out, err);
         return new ChildProcess(List.of(words), Map.of("ETCD_LOCK_KEY", "a/é", "HOME", "/else"))
                 .run(console);
@@ -40,7 +40,7 @@ class ChildProcessTest {
     })
     void tellsExitCodesFromSignals(String script, boolean isSignalled, String text)
             throws IOException {
-        ChildProcess.End end = run("sh", "-c", script);
+        ChildProcess.ExitStatus end = run("sh", "-c", script);
         assertThat(end.isSignalled()).isEqualTo(isSignalled);
         assertThat(end.text()).isEqualTo(text);
     }
@@ -54,7 +54,7 @@ class ChildProcessTest {
                                 "echo \"$ETCD_LOCK_KEY $HOME $1\"; echo ${PATH:+set} >&2",
                                 "",
                                 "ü"))
-                .matches(ChildProcess.End::isSuccess);
+                .matches(ChildProcess.ExitStatus::isSuccess);
         assertThat(out.toString(StandardCharsets.UTF_8)).isEqualTo("a/é /else ü\n");
         assertThat(err.toString(StandardCharsets.UTF_8)).isEqualTo("set\n");
     }

@@ -82,7 +82,7 @@ class KubernetesValueTest {
     }
 
     private static JsonObject parsed(byte[] value) throws UndecodableException {
-        return JsonParser.parseString(KubernetesValue.json(value)).getAsJsonObject();
+        return JsonParser.parseString(KubernetesValue.toJson(value)).getAsJsonObject();
     }
 
     @Test
@@ -119,7 +119,7 @@ class KubernetesValueTest {
 
     @Test
     void showsBuiltInKindsAsTheApiServerDoes() throws Exception {
-        assertThat(KubernetesValue.json(deployment()))
+        assertThat(KubernetesValue.toJson(deployment()))
                 .isEqualToIgnoringWhitespace(
                         """
                         {"apiVersion": "apps/v1", "kind": "Deployment",
@@ -170,14 +170,14 @@ class KubernetesValueTest {
     @Test
     void returnsTheRawMessageWithoutItsEnvelope() throws Exception {
         ProtoTree object =
-                ProtoTree.require(ByteString.copyFrom(KubernetesValue.raw(pod())), "object");
+                ProtoTree.parseOrThrow(ByteString.copyFrom(KubernetesValue.raw(pod())), "object");
 
-        assertThat(object.all(3)).containsExactly("x", "y");
+        assertThat(object.values(3)).containsExactly("x", "y");
     }
 
     @Test
     void returnsJsonUnchangedAndShowsOnlyTheProviderOfEncryptedValues() throws Exception {
-        assertThat(KubernetesValue.json("{\"a\":1}".getBytes(StandardCharsets.UTF_8)))
+        assertThat(KubernetesValue.toJson("{\"a\":1}".getBytes(StandardCharsets.UTF_8)))
                 .isEqualTo("{\"a\":1}");
         JsonObject encrypted =
                 parsed("k8s:enc:aescbc:v1:key1:secret".getBytes(StandardCharsets.UTF_8))
@@ -206,16 +206,16 @@ class KubernetesValueTest {
     void convertsTheLargestAndTheSmallestCborIntegers() throws Exception {
         byte[] value = HexFormat.of().parseHex("d9d9f7821bffffffffffffffff3bffffffffffffffff");
 
-        assertThat(KubernetesValue.json(value))
+        assertThat(KubernetesValue.toJson(value))
                 .isEqualToIgnoringWhitespace("[18446744073709551615,-18446744073709551616]");
     }
 
     @Test
     void refusesOtherFormats() {
-        assertThatThrownBy(() -> KubernetesValue.json(new byte[] {1, 2, 3}))
+        assertThatThrownBy(() -> KubernetesValue.toJson(new byte[] {1, 2, 3}))
                 .isInstanceOf(UndecodableException.class);
         byte[] longMap = HexFormat.of().parseHex("d9d9f7bbffffffffffffffff");
-        assertThatThrownBy(() -> KubernetesValue.json(longMap))
+        assertThatThrownBy(() -> KubernetesValue.toJson(longMap))
                 .isInstanceOf(UndecodableException.class)
                 .hasMessageContaining("CBOR at byte 12");
     }
@@ -234,7 +234,7 @@ class KubernetesValueTest {
             byte[] cut =
                     i % 20 == 0 ? value : Arrays.copyOf(value, 1 + random.nextInt(value.length));
             try {
-                assertThat(KubernetesValue.json(cut)).isNotEmpty();
+                assertThat(KubernetesValue.toJson(cut)).isNotEmpty();
             } catch (UndecodableException e) {
                 assertThat(e).hasMessageNotContaining("null");
             }

@@ -2,7 +2,7 @@ package dev.plinth.tools.diagnostics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.tools.diagnostics.SlowCallTables.OfMember;
+import dev.plinth.tools.diagnostics.SlowCallTables.MemberSlowCalls;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -10,8 +10,8 @@ class SlowCallTablesTest {
     @Test
     void missingRecordNamesKeyspacesAsAReason() {
         SlowCallTables tables =
-                new SlowCallTables(List.of(new OfMember("m1", "1", null)), List.of());
-        assertThat(tables.text(Layout.SIMPLE))
+                new SlowCallTables(List.of(new MemberSlowCalls("m1", "1", null)), List.of());
+        assertThat(tables.text(ResultFormat.SIMPLE))
                 .startsWith("m1: no record of slow calls: keyspaces keep none");
     }
 }

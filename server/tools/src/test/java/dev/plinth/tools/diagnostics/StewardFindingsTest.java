@@ -17,7 +17,7 @@ class StewardFindingsTest {
     }
 
     private static String waits(LoggedCondition notice, String reason) {
-        notice.because(reason);
+        notice.setReason(reason);
         return AutopilotStatus.WAITS + notice.text();
     }
 

@@ -22,7 +22,7 @@ class TopTest {
                         List.of(hog, polite),
                         List.of(),
                         List.of());
-        return Top.screen(report, Layout.SIMPLE)
+        return Top.formatReport(report, ResultFormat.SIMPLE)
                 .lines()
                 .map(line -> line.replaceAll(" {2,}", "|"))
                 .toList();

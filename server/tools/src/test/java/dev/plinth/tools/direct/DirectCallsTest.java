@@ -138,7 +138,8 @@ class DirectCallsTest {
     void smallCallsGoDirectlyUntilOneIsTooLarge() throws Exception {
         String text = "100% + ü\n";
         try (EtcdClient client =
-                EtcdClient.brief(settings(null, serve(InsecureServerCredentials.create())))) {
+                EtcdClient.connectForFewCalls(
+                        settings(null, serve(InsecureServerCredentials.create())))) {
             assertThat(put(client, COPIES, LIMIT)).isEqualTo(COPIES.repeat(1000));
             assertThat(put(client, text, LIMIT)).endsWith("Unavailable desc = " + text);
             String longer = COPIES + "x".repeat(200);
@@ -154,7 +155,7 @@ class DirectCallsTest {
         String working = serve(InsecureServerCredentials.create());
         try (ServerSocket silent = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
                 EtcdClient client =
-                        EtcdClient.brief(
+                        EtcdClient.connectForFewCalls(
                                 settings(null, "127.0.0.1:" + silent.getLocalPort(), working))) {
             assertThat(put(client, COPIES, LIMIT)).startsWith(COPIES);
         }
@@ -165,7 +166,7 @@ class DirectCallsTest {
     void bothSidesShowTheirCertificates() throws Exception {
         TlsFiles files = new TlsFiles(CERTIFICATE, CERTIFICATE, KEY, null, false);
         String value = COPIES + "x".repeat(200);
-        try (EtcdClient client = EtcdClient.brief(settings(files, serveTls()))) {
+        try (EtcdClient client = EtcdClient.connectForFewCalls(settings(files, serveTls()))) {
             assertThat(put(client, value, LIMIT)).isEqualTo(value.repeat(1000));
         }
         assertThat(agents).containsExactly(DIRECT);
@@ -176,7 +177,7 @@ class DirectCallsTest {
     void aServerOfAnotherAuthorityOrNameGetsNoCall(String trusted, String host) throws Exception {
         TlsFiles files = new TlsFiles(KEYS.resolve(trusted), CERTIFICATE, KEY, null, false);
         String endpoint = serveTls().replace("127.0.0.1", host);
-        try (EtcdClient client = EtcdClient.brief(settings(files, endpoint))) {
+        try (EtcdClient client = EtcdClient.connectForFewCalls(settings(files, endpoint))) {
             assertThat(put(client, COPIES, TimeUnit.SECONDS.toNanos(1)))
                     .startsWith("context deadline exceeded");
         }
@@ -190,8 +191,10 @@ class DirectCallsTest {
         var own = PemKeys.privateKey(Files.readAllBytes(KEYS.resolve("ec.key")), "EC");
         KeyPairGenerator others = KeyPairGenerator.getInstance("EC");
         others.initialize(256);
-        assertThat(NativeTls.accepts(new Identity(file, chain, own))).isTrue();
-        assertThat(NativeTls.accepts(new Identity(file, chain, others.genKeyPair().getPrivate())))
+        assertThat(NativeTls.confirmsKeyMatch(new Identity(file, chain, own))).isTrue();
+        assertThat(
+                        NativeTls.confirmsKeyMatch(
+                                new Identity(file, chain, others.genKeyPair().getPrivate())))
                 .isFalse();
     }
 
@@ -215,7 +218,7 @@ class DirectCallsTest {
         try (ServerSocket server = new ServerSocket(0, 8, InetAddress.getLoopbackAddress())) {
             var _ = Thread.ofPlatform().daemon().start(() -> breakCalls(server, frames, puts));
             ClientSettings settings = settings(null, "127.0.0.1:" + server.getLocalPort());
-            try (EtcdClient brief = EtcdClient.brief(settings);
+            try (EtcdClient brief = EtcdClient.connectForFewCalls(settings);
                     EtcdClient full = EtcdClient.connect(settings)) {
                 String error = put(brief, "v", LIMIT);
                 assertThat(puts).as(name).hasValue(1);

@@ -30,7 +30,7 @@ final class ComparisonPicture {
         Svg svg = new Svg(height, "Plinth beside etcd");
         column(svg, MARGIN, "Plinth is ahead", won);
         column(svg, MARGIN + COLUMN, "etcd is ahead", lost);
-        svg.letters(
+        svg.anchoredText(
                 MARGIN,
                 height - 14,
                 "start",
@@ -87,12 +87,12 @@ final class ComparisonPicture {
     }
 
     private static void column(Svg svg, double left, String heading, List<Pair> pairs) {
-        svg.letters(left, 32, "start", "heading", heading);
+        svg.anchoredText(left, 32, "start", "heading", heading);
         int y = TOP;
         for (Pair pair : pairs) {
             double longest = Math.max(Pair.value(pair.etcd()), Pair.value(pair.plinth()));
-            Axis lengths = Axis.linear(0, longest).onto(0, LONGEST_BAR);
-            svg.letters(left, y, "start", "label", pair.label());
+            Axis lengths = Axis.linear(0, longest).drawnBetween(0, LONGEST_BAR);
+            svg.anchoredText(left, y, "start", "label", pair.label());
             bar(svg, left, y + 7, "etcd", lengths, pair.etcd(), pair.unit());
             bar(svg, left, y + 10 + BAR_HEIGHT, "Plinth", lengths, pair.plinth(), pair.unit());
             y += ROW_HEIGHT;
@@ -107,11 +107,11 @@ final class ComparisonPicture {
             Axis lengths,
             String figure,
             String unit) {
-        double length = Math.max(SHORTEST_BAR, lengths.at(Pair.value(figure)));
+        double length = Math.max(SHORTEST_BAR, lengths.positionOf(Pair.value(figure)));
         int baseline = top + BAR_HEIGHT - 2;
-        svg.letters(left, baseline, "start", "quiet", program)
+        svg.anchoredText(left, baseline, "start", "quiet", program)
                 .rectangle(left + NAME, top, length, BAR_HEIGHT, program, "")
-                .letters(
+                .anchoredText(
                         left + NAME + length + 0.8,
                         baseline,
                         "start",

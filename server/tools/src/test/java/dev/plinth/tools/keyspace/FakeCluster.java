@@ -93,7 +93,7 @@ final class FakeCluster implements AutoCloseable {
                         1,
                         Map.of(),
                         keepUntil));
-        catalog = new Catalog(all, catalog.main(), Set.of()).with(catalog.policy());
+        catalog = new Catalog(all, catalog.mainAddress(), Set.of()).with(catalog.policy());
     }
 
     private CompletionStage<Void> mark(long clusterId, State state, long keepUntil) {
@@ -194,7 +194,7 @@ final class FakeCluster implements AutoCloseable {
             if (!streamsSnapshots) {
                 throw Status.UNIMPLEMENTED.asRuntimeException();
             }
-            admin.snapshots().run(request, caller, sender);
+            admin.snapshotHandler().run(request, caller, sender);
         }
 
         String url() {
@@ -211,7 +211,7 @@ final class FakeCluster implements AutoCloseable {
                             getClass().getClassLoader(),
                             new Class<?>[] {Replicas.class},
                             (_, method, arguments) ->
-                                    method.getName().equals("stored")
+                                    method.getName().equals("storedClusterIds")
                                             ? stored
                                             : directory((Keyspace) arguments[0]));
         }
@@ -275,7 +275,7 @@ final class FakeCluster implements AutoCloseable {
         public CompletionStage<Void> update(
                 String name, Address before, Address after, long quotaBytes) {
             if (name.equals(Catalog.MAIN)) {
-                catalog = catalog.withMain(after);
+                catalog = catalog.withMainAddress(after);
             } else {
                 put(named(name), State.ACTIVE, after, quotaBytes, 0);
             }
@@ -283,7 +283,7 @@ final class FakeCluster implements AutoCloseable {
         }
 
         @Override
-        public CompletionStage<Void> decide(AccessPolicy.Decision decision) {
+        public CompletionStage<Void> changeAccessPolicy(AccessPolicy.Decision decision) {
             catalog = catalog.with(catalog.policy().after(decision));
             return CompletableFuture.completedStage(null);
         }
@@ -337,7 +337,7 @@ final class FakeCluster implements AutoCloseable {
         }
 
         @Override
-        public @Nullable String trouble(long clusterId) {
+        public @Nullable String whyNotServing(long clusterId) {
             return troubles.get(clusterId);
         }
 
@@ -363,17 +363,17 @@ final class FakeCluster implements AutoCloseable {
         }
 
         @Override
-        public @Nullable String portObstacle(int port) {
+        public @Nullable String whyPortIsUnavailable(int port) {
             return port == MEMBER_PORT + id ? "it is in --listen-peer-urls" : null;
         }
 
         @Override
-        public @Nullable String portTrouble(int port) {
+        public @Nullable String whyPortIsNotOpen(int port) {
             return closedPorts.get(port);
         }
 
         @Override
-        public List<Names> lockedOut(Catalog next) {
+        public List<Names> clientsLockedOutBy(Catalog next) {
             RoutingRules rules = new RoutingRules(next, List.of(url));
             return visitors.stream()
                     .filter(clientInfo -> !rules.choose(clientInfo).equals(RoutingDecision.MAIN))
@@ -382,12 +382,12 @@ final class FakeCluster implements AutoCloseable {
         }
 
         @Override
-        public List<ClientInfo> tenants() {
+        public List<ClientInfo> tenantConnections() {
             return tenants;
         }
 
         @Override
-        public CompletionStage<Void> settled() {
+        public CompletionStage<Void> whenMatchingCatalog() {
             return CompletableFuture.completedStage(null);
         }
     }

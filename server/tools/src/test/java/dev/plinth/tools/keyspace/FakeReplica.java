@@ -19,7 +19,7 @@ record FakeReplica(
         long id,
         TestStore store,
         Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
-                addedCalls)
+                extensionCalls)
         implements Replica {
     @Override
     public boolean isElecting() {
@@ -37,7 +37,7 @@ record FakeReplica(
     }
 
     @Override
-    public ClusterCalls members() {
+    public ClusterCalls clusterCalls() {
         throw new UnsupportedOperationException();
     }
 
@@ -57,7 +57,7 @@ record FakeReplica(
     }
 
     @Override
-    public @Nullable End end() {
+    public @Nullable StopReason stopReason() {
         return null;
     }
 

@@ -94,7 +94,7 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
                 snapshot.read(
                         SnapshotResponse.newBuilder().setBlob(ByteString.copyFrom(blob)).build());
             }
-            return snapshot.checkedBytes();
+            return snapshot.verifiedSizeBytes();
         }
     }
 

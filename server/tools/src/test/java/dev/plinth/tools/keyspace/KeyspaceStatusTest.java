@@ -117,7 +117,7 @@ class KeyspaceStatusTest extends OnFakeCluster {
     void otherCommandsReachAReplica() {
         keyspace("create shop --port 3000");
         first.replica("shop")
-                .addedCalls()
+                .extensionCalls()
                 .put(
                         InsightCalls.AUTOPILOT_STATUS,
                         (_, call) ->
@@ -132,7 +132,8 @@ class KeyspaceStatusTest extends OnFakeCluster {
 
     @Test
     void keyspaceThatARestoreHasLeftOutIsMissing() {
-        Keyspace.Origin orphan = new Keyspace.Origin(true, 0, true, Set.of(), Set.of());
+        Keyspace.LifecycleFacts orphan =
+                new Keyspace.LifecycleFacts(true, 0, true, Set.of(), Set.of());
         cluster.catalog =
                 new Catalog(
                         List.of(
@@ -173,7 +174,7 @@ class KeyspaceStatusTest extends OnFakeCluster {
         List<String> commands = List.of("endpoint status", "endpoint hashkv", "defrag");
         assertThat(commands)
                 .allSatisfy(words -> assertThat(ctl(words).err()).doesNotContain("Note"));
-        first.main.context().state().others().countWith(() -> 2, () -> 0);
+        first.main.context().state().otherStores().setCountSuppliers(() -> 2, () -> 0);
         assertThat(commands)
                 .allSatisfy(words -> {
                     Ctl run = ctl(words);
@@ -188,7 +189,7 @@ class KeyspaceStatusTest extends OnFakeCluster {
                 List.of("endpoint status -w json", "endpoint status -w fields", "endpoint status");
         List<String> before = commands.stream().map(words -> ctl(words).out()).toList();
         assertThat(before).allMatch(text -> text.contains(first.url()));
-        first.main.context().state().others().countWith(() -> 2, () -> 0);
+        first.main.context().state().otherStores().setCountSuppliers(() -> 2, () -> 0);
         assertThat(commands.stream().map(words -> ctl(words).out())).isEqualTo(before);
     }
 

@@ -65,7 +65,7 @@ class LatenciesTest {
                 .isCloseTo(Math.sqrt(variance), within(mean * 1e-4 + 1));
         for (double percent : new double[] {0.1, 1, 10, 50, 90, 99, 99.9, 100}) {
             long index = Math.max(0, (long) Math.ceil(percent * times.length / 100 - 1e-9) - 1);
-            assertThat(latencies.nanosAt(percent))
+            assertThat(latencies.percentileNanos(percent))
                     .as("%s%% of %d", percent, times.length)
                     .isCloseTo(times[(int) index], A_THOUSANDTH);
         }
@@ -86,7 +86,7 @@ class LatenciesTest {
         Arrays.setAll(limits, i -> latencies.fastestNanos() + width * i);
         limits[10] = (double) latencies.slowestNanos();
 
-        long[] counts = latencies.countsUpTo(limits);
+        long[] counts = latencies.bucketCounts(limits);
 
         assertThat(Arrays.stream(counts).sum()).isEqualTo(times.length);
         long upTo = 0;

@@ -51,7 +51,7 @@ class LoadRunTest {
     void openLoopStartsCallsOnScheduleThoughNoneEnds() throws InterruptedException {
         List<Long> due = new ArrayList<>();
         try (ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor()) {
-            LoadRun.open(clock, thread, 10_000, 3, (_, nanos) -> due.add(nanos)).await();
+            LoadRun.startOpenLoop(clock, thread, 10_000, 3, (_, nanos) -> due.add(nanos)).await();
         }
         long first = due.getFirst();
         assertThat(due).containsExactly(first, first + 100_000, first + 200_000);

@@ -7,25 +7,27 @@ import org.junit.jupiter.api.Test;
 class WordsTest {
     @Test
     void quotesKeepSpacesInAWord() {
-        assertThat(Words.of("put \"a b\" 'c d' e")).containsExactly("put", "a b", "c d", "e");
+        assertThat(Words.split("put \"a b\" 'c d' e")).containsExactly("put", "a b", "c d", "e");
     }
 
     @Test
     void resolvesGoEscapes() {
-        assertThat(Words.of("\"\\x41\\102\\u00e9\\n\\\"\\\\\"")).containsExactly("AB\u00e9\n\"\\");
+        assertThat(Words.split("\"\\x41\\102\\u00e9\\n\\\"\\\\\""))
+                .containsExactly("AB\u00e9\n\"\\");
     }
 
     @Test
     void keepsMalformedQuotesUnchanged() {
-        assertThat(Words.of("a\"b \"open")).containsExactly("a\"b", "\"open");
-        assertThat(Words.of("\"\\q\"")).containsExactly("\"\\q\"");
-        assertThat(Words.of("  ")).isEmpty();
+        assertThat(Words.split("a\"b \"open")).containsExactly("a\"b", "\"open");
+        assertThat(Words.split("\"\\q\"")).containsExactly("\"\\q\"");
+        assertThat(Words.split("  ")).isEmpty();
     }
 
     @Test
     void returnsAQuotedStringAndTheRest() {
-        assertThat(Words.quoted(" \"a\\tb\") > 1")).isEqualTo(new Words.Quoted("a\tb", ") > 1"));
-        assertThat(Words.quoted("`raw\\`x")).isEqualTo(new Words.Quoted("raw\\", "x"));
-        assertThat(Words.quoted("plain")).isNull();
+        assertThat(Words.readQuoted(" \"a\\tb\") > 1"))
+                .isEqualTo(new Words.Quoted("a\tb", ") > 1"));
+        assertThat(Words.readQuoted("`raw\\`x")).isEqualTo(new Words.Quoted("raw\\", "x"));
+        assertThat(Words.readQuoted("plain")).isNull();
     }
 }

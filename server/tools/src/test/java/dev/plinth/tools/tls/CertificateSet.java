@@ -83,7 +83,7 @@ record CertificateSet(
     private static String pem(List<X509Certificate> certificates) throws GeneralSecurityException {
         StringBuilder text = new StringBuilder();
         for (X509Certificate one : certificates) {
-            text.append(PemKeys.text("CERTIFICATE", one.getEncoded()));
+            text.append(PemKeys.encode("CERTIFICATE", one.getEncoded()));
         }
         return text.toString();
     }

@@ -244,7 +244,7 @@ final class Draft {
         var key = PrivateKeyInfo.getInstance(leaf.keys().getPrivate().getEncoded());
         String type = leaf.keys().getPrivate().getAlgorithm();
         if (hasOlderKey && type.equals("RSA")) {
-            return PemKeys.text("RSA PRIVATE KEY", key.getPrivateKey().getOctets());
+            return PemKeys.encode("RSA PRIVATE KEY", key.getPrivateKey().getOctets());
         }
         if (hasOlderKey
                 && leaf.keys().getPrivate()
@@ -253,8 +253,8 @@ final class Draft {
             var sec1 =
                     new ECPrivateKey(
                             secret.getParams().getOrder().bitLength(), secret.getS(), curve);
-            return PemKeys.text("EC PARAMETERS", curve.toASN1Primitive().getEncoded())
-                    + PemKeys.text("EC PRIVATE KEY", sec1.getEncoded());
+            return PemKeys.encode("EC PARAMETERS", curve.toASN1Primitive().getEncoded())
+                    + PemKeys.encode("EC PRIVATE KEY", sec1.getEncoded());
         }
         return leaf.keyPem();
     }

@@ -49,14 +49,14 @@ class KeyspaceRestoreTest {
     /** Has empty keyspaces, and requires that the earlier replica has made room for each. */
     private final class Source implements KeyspaceSource {
         @Override
-        public Part find(Keyspace keyspace) throws LackingException {
+        public KeyspaceData find(Keyspace keyspace) throws MissingDataException {
             String name = keyspace.name();
             if (name.equals(lacking)) {
-                throw new LackingException("it is damaged");
+                throw new MissingDataException("it is damaged");
             }
-            return new Part() {
+            return new KeyspaceData() {
                 @Override
-                public String key() {
+                public String contentId() {
                     return name;
                 }
 
@@ -70,7 +70,7 @@ class KeyspaceRestoreTest {
                     }
                     try (DatabaseBuilder builder =
                             new DatabaseBuilder(
-                                    new LinuxDisk(), database, StoppedReplicas.DATABASE)) {
+                                    new LinuxDisk(), database, StoppedReplicas.DATABASE_OPTIONS)) {
                         builder.finish(new Moment(1, 0, 1, 0));
                     }
                     written.add(name);
@@ -80,7 +80,7 @@ class KeyspaceRestoreTest {
         }
 
         @Override
-        public String fromFlags() {
+        public String backupSourceFlags() {
             return "URL";
         }
     }

@@ -14,6 +14,6 @@ class PreparedSnapshotTest {
         "s3://b/keyspaces/other/, s3://b/keyspaces/other/"
     })
     void aKeyspaceHasItsBackupBelowThatOfTheCluster(String given, String expected) {
-        assertThat(PreparedSnapshot.backupOf("shop", given)).isEqualTo(expected);
+        assertThat(PreparedSnapshot.keyspaceBackupUrl("shop", given)).isEqualTo(expected);
     }
 }

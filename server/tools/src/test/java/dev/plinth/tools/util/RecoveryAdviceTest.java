@@ -66,7 +66,9 @@ class RecoveryAdviceTest {
                 name,
                 1,
                 Stream.of(newestFirst)
-                        .map(each -> new KeyspaceSurvivors.Copy(each.dataDir(), Path.of(""), each))
+                        .map(each ->
+                                new KeyspaceSurvivors.IntactReplica(
+                                        each.dataDir(), Path.of(""), each))
                         .toList());
     }
 

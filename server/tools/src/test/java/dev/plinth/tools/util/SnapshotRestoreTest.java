@@ -178,7 +178,7 @@ class SnapshotRestoreTest {
 
         assertThat(util("defrag --data-dir=data")).isZero();
 
-        long size = Files.size(DatabaseCommands.database(folder.resolve("data")));
+        long size = Files.size(DatabaseCommands.databaseFile(folder.resolve("data")));
         assertThat(errors())
                 .containsSubsequence(
                         "\tdefragmenting\t",
@@ -240,7 +240,7 @@ class SnapshotRestoreTest {
                                 folder.resolve("data/member/snap/db"),
                                 Options.defaults());
                 WriteTransaction change = restored.beginWrite()) {
-            assertThat(StoredCatalog.read(change.root()).access().guardsMain()).isTrue();
+            assertThat(StoredCatalog.read(change.root()).access().mainAdmitsOnlyListed()).isTrue();
             assertThat(RestoredDatabase.clusterVersion(change)).isNull();
             Bucket cluster = change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
             assertThat(cluster.get("downgrade".getBytes(StandardCharsets.UTF_8))).isNull();

@@ -21,15 +21,15 @@ final class BandwidthPings {
      * The payload that grpc-go puts into its bandwidth pings. Its keep-alive pings have zeros
      * instead.
      */
-    static final long CONTENT = 0x0204_1010_090e_0707L;
+    static final long PAYLOAD = 0x0204_1010_090e_0707L;
 
     /**
      * The server answers a ping once it has sent this much data since its last answer, or once
-     * {@link #PAUSE_NANOS} have passed.
+     * {@link #ANSWER_AFTER_NANOS} have passed.
      */
-    static final int PAUSE_BYTES = 128 << 10;
+    static final int ANSWER_AFTER_BYTES = 128 << 10;
 
-    static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    static final long ANSWER_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final EventExecutor loop;
     private final Ticker clock;
@@ -38,13 +38,13 @@ final class BandwidthPings {
     /** Sends the delayed answer. Null unless a ping is waiting for its answer. */
     private @Nullable Future<?> timer;
 
-    private long respondedNanos;
+    private long lastAnswerNanos;
 
     /**
      * The data sent since the last answer. It starts at the limit, so that the first ping is
      * answered at once.
      */
-    private long sentBytes = PAUSE_BYTES;
+    private long sentBytes = ANSWER_AFTER_BYTES;
 
     /**
      * @param sendAnswer sends the answer to a bandwidth ping
@@ -56,15 +56,15 @@ final class BandwidthPings {
     }
 
     /** Answers a bandwidth ping, now or later. Returns false if the caller must answer the ping. */
-    boolean take(long content) {
-        if (content != CONTENT || timer != null) {
+    boolean tryHandle(long payload) {
+        if (payload != PAYLOAD || timer != null) {
             return false;
         }
-        long leftNanos = PAUSE_NANOS - (clock.nanoTime() - respondedNanos);
-        if (sentBytes >= PAUSE_BYTES || leftNanos <= 0) {
-            respond();
+        long leftNanos = ANSWER_AFTER_NANOS - (clock.nanoTime() - lastAnswerNanos);
+        if (sentBytes >= ANSWER_AFTER_BYTES || leftNanos <= 0) {
+            answer();
         } else {
-            timer = loop.schedule(this::respond, leftNanos, TimeUnit.NANOSECONDS);
+            timer = loop.schedule(this::answer, leftNanos, TimeUnit.NANOSECONDS);
         }
         return true;
     }
@@ -73,22 +73,22 @@ final class BandwidthPings {
      * Counts response data that has been written, and answers a waiting ping once there is enough.
      * Call this only between two frames.
      */
-    void sent(int bytes) {
+    void onDataSent(int bytes) {
         sentBytes += bytes;
-        if (timer != null && sentBytes >= PAUSE_BYTES) {
-            respond();
+        if (timer != null && sentBytes >= ANSWER_AFTER_BYTES) {
+            answer();
         }
     }
 
-    private void respond() {
-        stop();
+    private void answer() {
+        cancelTimer();
         sentBytes = 0;
-        respondedNanos = clock.nanoTime();
+        lastAnswerNanos = clock.nanoTime();
         sendAnswer.run();
     }
 
     /** Cancels the delayed answer, if there is one. */
-    void stop() {
+    void cancelTimer() {
         if (timer != null) {
             timer.cancel(false);
             timer = null;

@@ -24,17 +24,17 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
      */
     public static final AttributeKey<
                     BiFunction<ServerStream, RequestHead, @Nullable StreamListener>>
-            SCREEN = AttributeKey.valueOf("screen");
+            REQUEST_FILTER = AttributeKey.valueOf("screen");
 
     private static final Logger LOG = System.getLogger(ConnectionHandler.class.getName());
 
     private final ConnectionSettings settings;
-    private final RequestHandler requests;
+    private final RequestHandler requestHandler;
     private @Nullable ServerConnection connection;
 
-    public ConnectionHandler(ConnectionSettings settings, RequestHandler requests) {
+    public ConnectionHandler(ConnectionSettings settings, RequestHandler requestHandler) {
         this.settings = settings;
-        this.requests = requests;
+        this.requestHandler = requestHandler;
     }
 
     /**
@@ -59,17 +59,19 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
      * event loop until it returns true. The socket then stays open until the client or the event
      * loop closes it, because a TCP reset could destroy the last responses.
      *
-     * @param isLate whether to stop waiting for the client to answer the ping that follows GOAWAY
+     * @param isGraceOver whether the grace period has ended. After it, the drain no longer waits
+     *     for the client to answer the ping that follows GOAWAY. It also stops waiting for calls
+     *     that depend on other clients
      */
-    public boolean drain(boolean isLate) {
-        return connection().drain(isLate);
+    public boolean drain(boolean isGraceOver) {
+        return connection().drain(isGraceOver);
     }
 
     /**
      * Closes a connection abruptly. It bypasses the handlers, which would first send something,
      * such as TLS's closing alert. Any thread may call this.
      */
-    public static ChannelFuture cut(Channel channel) {
+    public static ChannelFuture closeAbruptly(Channel channel) {
         ChannelHandlerContext first = channel.pipeline().firstContext();
         return first == null ? channel.close() : first.close();
     }
@@ -80,14 +82,16 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
-        var screen = ctx.channel().attr(SCREEN);
-        RequestHandler screened =
+        var filter = ctx.channel().attr(REQUEST_FILTER);
+        RequestHandler filteringHandler =
                 (stream, head) -> {
-                    StreamListener screenListener =
-                            screen.get() == null ? null : screen.get().apply(stream, head);
-                    return screenListener == null ? requests.open(stream, head) : screenListener;
+                    StreamListener filterListener =
+                            filter.get() == null ? null : filter.get().apply(stream, head);
+                    return filterListener == null
+                            ? requestHandler.open(stream, head)
+                            : filterListener;
                 };
-        connection = new ServerConnection(ctx, settings, screened);
+        connection = new ServerConnection(ctx, settings, filteringHandler);
     }
 
     @Override
@@ -109,7 +113,7 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext ctx) {
         if (ctx.channel().isWritable()) {
-            connection().writable();
+            connection().onWritable();
         }
     }
 
@@ -120,12 +124,13 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
         LOG.log(isExpected ? Level.DEBUG : Level.WARNING, "client connection failed", cause);
         // There is no connection yet if writing the server's settings has failed.
         if (connection != null) {
-            // TLS may pass on more of what it has read, but our place between the frames is lost.
+            // TLS may still pass on bytes that it has read, but the reader no longer knows where
+            // the next frame begins.
             connection.stopReading();
         }
         // This method may run within a write, so it only closes the socket. The streams end later,
         // in channelInactive.
-        var _ = cut(ctx.channel());
+        var _ = closeAbruptly(ctx.channel());
     }
 
     @Override

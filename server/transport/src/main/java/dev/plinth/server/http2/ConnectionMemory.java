@@ -26,18 +26,19 @@ public final class ConnectionMemory {
     /**
      * The memory that the connections of one owner hold. Guarded by the enclosing object's lock.
      */
-    private static final class Holdings {
+    private static final class OwnerUsage {
         final Map<ConnectionMeter, Long> connections = new HashMap<>();
         long bytes;
     }
 
     private final long limitBytes;
-    private final Consumer<Channel> onCut;
-    private final Map<Object, Holdings> owners = new HashMap<>();
+    private final Consumer<Channel> onEvict;
+    private final Map<Object, OwnerUsage> owners = new HashMap<>();
     private long heldBytes;
 
     /**
-     * The memory of each connection that was closed for the limit, until its event loop frees it.
+     * The bytes of each connection that was closed to meet the limit. An entry stays until the
+     * connection's event loop has freed that memory.
      */
     private final Map<ConnectionMeter, Long> closing = new HashMap<>();
 
@@ -45,25 +46,27 @@ public final class ConnectionMemory {
     private volatile long closingBytes;
 
     /**
-     * @param onCut told about each connection that is closed for its memory, on any event loop
+     * @param onEvict told about each connection that is closed because of its memory, on any event
+     *     loop
      */
-    public ConnectionMemory(long limitBytes, Consumer<Channel> onCut) {
+    public ConnectionMemory(long limitBytes, Consumer<Channel> onEvict) {
         this.limitBytes = limitBytes;
-        this.onCut = onCut;
+        this.onEvict = onEvict;
     }
 
     /**
-     * Counts a connection that was just accepted, and what TLS keeps for it if it has TLS. Once the
-     * handshake is done, call {@link #add} or {@link #exempt}. Call this only on the connection's
-     * event loop.
+     * Starts counting a connection that was just accepted, including the buffers of its TLS
+     * handlers, if any. Once the handshake is done, call {@link #add} or {@link #exempt}. Call this
+     * only on the connection's event loop.
      *
      * @param owner the shared owner of all connections whose real owner is not known yet
      */
-    public void addNew(Channel connection, Object owner) {
-        TlsBacklog tls = new TlsBacklog();
+    public void addAccepted(Channel connection, Object owner) {
+        TlsBacklog tlsBacklog = new TlsBacklog();
         ConnectionMeter meter =
-                new ConnectionMeter(this, connection, owner, /* areCallsCharged= */ false, tls);
-        connection.pipeline().addFirst(tls).addFirst(meter);
+                new ConnectionMeter(
+                        this, connection, owner, /* areCallsCharged= */ false, tlsBacklog);
+        connection.pipeline().addFirst(tlsBacklog).addFirst(meter);
     }
 
     /** Stops counting a connection. Call this before it gets the handlers of its protocol. */
@@ -92,11 +95,12 @@ public final class ConnectionMemory {
     public void add(Channel connection, Object owner, boolean areCallsCharged) {
         ChannelPipeline pipeline = connection.pipeline();
         removeHandler(connection, ConnectionMeter.of(connection));
-        TlsBacklog tls = pipeline.get(TlsBacklog.class);
-        if (tls != null) {
-            pipeline.addLast(tls.behindTls());
+        TlsBacklog tlsBacklog = pipeline.get(TlsBacklog.class);
+        if (tlsBacklog != null) {
+            pipeline.addLast(tlsBacklog.newResetHandler());
         }
-        pipeline.addFirst(new ConnectionMeter(this, connection, owner, areCallsCharged, tls));
+        pipeline.addFirst(
+                new ConnectionMeter(this, connection, owner, areCallsCharged, tlsBacklog));
     }
 
     /** The bytes that count against the limit now. */
@@ -118,31 +122,29 @@ public final class ConnectionMemory {
             if (heldBytes > limitBytes) {
                 victims = new ArrayList<>();
                 while (heldBytes > limitBytes) {
-                    victims.add(dropLargest());
+                    victims.add(takeNextVictim());
                 }
             }
         }
         for (ConnectionMeter victim : victims) {
-            cut(victim);
+            evict(victim);
         }
     }
 
-    /** Reports a connection to {@link #onCut}, and closes it abruptly. */
-    void cut(ConnectionMeter meter) {
-        onCut.accept(meter.channel);
-        meter.cut();
+    /** Reports a connection to {@link #onEvict}, and closes it abruptly. */
+    void evict(ConnectionMeter meter) {
+        onEvict.accept(meter.channel);
+        meter.evict();
     }
 
     private void setHeldBytes(ConnectionMeter meter, long bytes) {
-        Holdings holdings = owners.computeIfAbsent(meter.owner, _ -> new Holdings());
+        OwnerUsage usage = owners.computeIfAbsent(meter.owner, _ -> new OwnerUsage());
         Long before =
-                bytes == 0
-                        ? holdings.connections.remove(meter)
-                        : holdings.connections.put(meter, bytes);
-        long more = bytes - (before == null ? 0 : before);
-        holdings.bytes += more;
-        heldBytes += more;
-        if (holdings.connections.isEmpty()) {
+                bytes == 0 ? usage.connections.remove(meter) : usage.connections.put(meter, bytes);
+        long deltaBytes = bytes - (before == null ? 0 : before);
+        usage.bytes += deltaBytes;
+        heldBytes += deltaBytes;
+        if (usage.connections.isEmpty()) {
             owners.remove(meter.owner);
         }
     }
@@ -152,8 +154,8 @@ public final class ConnectionMemory {
      * caller must close it.
      */
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
-    private ConnectionMeter dropLargest() {
-        Holdings largestOwner =
+    private ConnectionMeter takeNextVictim() {
+        OwnerUsage largestOwner =
                 Collections.max(owners.values(), Comparator.comparingLong(each -> each.bytes));
         var largest =
                 Collections.max(largestOwner.connections.entrySet(), Map.Entry.comparingByValue());
@@ -166,10 +168,10 @@ public final class ConnectionMemory {
     }
 
     /**
-     * Whether the owner's connections that were closed for the limit, but are not freed yet, hold
-     * more than twice the limit. Its connections then grow faster than closing them frees memory.
-     * This can happen because an event loop reads from all of its sockets before it frees anything,
-     * and the compressed headers of one read can expand to megabytes.
+     * Whether the owner's connections take memory faster than closing them frees it: its evicted
+     * connections still hold more than twice the limit. This can happen because an event loop reads
+     * from all of its sockets before it frees anything, and the compressed headers of one read can
+     * expand to megabytes.
      */
     boolean isOverrunBy(Object owner) {
         if (closingBytes <= 2 * limitBytes) {

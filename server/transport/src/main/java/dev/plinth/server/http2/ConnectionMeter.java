@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Measures the memory that one connection holds, whatever its protocol is, and reports it to the
- * {@link ConnectionMemory}. It is the handler next to the socket, and belongs to the event loop.
+ * {@link ConnectionMemory}. It is the handler next to the socket, and belongs to the event loop. It
+ * also closes the connection if the {@code ConnectionMemory} evicts it.
  *
  * <p>It sums up a few counters after each read and each flush. While the connection holds little,
  * it allocates nothing, takes no lock and has no timer.
@@ -28,22 +29,24 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
      */
     static final int STEP_BYTES = 8 << 10;
 
-    /** How often to count again. No event says that a handler or the socket has freed memory. */
+    /**
+     * How often to count again. Polling is needed, because no event reports freed memory of a
+     * handler or the socket.
+     */
     static final long RECOUNT_MILLIS = 250;
 
     /**
-     * The most unsent output that is counted here. Only a long response produces more, and the
-     * memory budget already charges its call for that.
+     * At most this much unsent output is counted here. Only a long response produces more, and the
+     * memory budget already charges that response to its call.
      */
     private static final int OUTPUT_BYTES_MAX = 128 << 10;
 
-    /**
-     * The assumed overhead of each buffer that waits for the socket. While output is backed up, a
-     * buffer whose capacity exceeds twice its content by more than this is copied to a smaller one.
-     */
-    private static final int BUFFER_BYTES = 512;
+    /** The assumed overhead of each buffer that waits for the socket. */
+    private static final int BUFFER_OVERHEAD_BYTES = 512;
 
     final Channel channel;
+
+    /** Whom the connection belongs to, such as a keyspace. Memory is added up for each owner. */
     final Object owner;
 
     /**
@@ -55,20 +58,20 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     private final ConnectionMemory memory;
 
     /** Each supplier returns the memory that one handler of the connection holds. */
-    private final List<LongSupplier> parts = new ArrayList<>(2);
+    private final List<LongSupplier> handlerBytes = new ArrayList<>(2);
 
     /**
-     * The sum, over the unsent responses of {@link #includeUntil}, of the bytes by which each
-     * exceeds {@link #OUTPUT_BYTES_MAX}.
+     * The bytes of long, unsent responses that count in addition to {@link #OUTPUT_BYTES_MAX}. See
+     * {@link #includeUntilSent}.
      */
     private long longResponseBytes;
 
     private long reportedBytes;
-    private boolean isRecountPlanned;
+    private boolean isRecountScheduled;
     private boolean isRemoved;
 
     /** Whether the connection has been closed because of its memory. */
-    private volatile boolean isCut;
+    private volatile boolean isEvicted;
 
     ConnectionMeter(
             ConnectionMemory memory,
@@ -81,7 +84,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         this.owner = owner;
         this.areCallsCharged = areCallsCharged;
         if (tls != null) {
-            parts.add(tls::heldBytes);
+            handlerBytes.add(tls::heldBytes);
         }
     }
 
@@ -98,9 +101,9 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     public static void include(Channel connection, LongSupplier heldBytes) {
         ConnectionMeter meter = of(connection);
         if (meter != null) {
-            meter.parts.add(heldBytes);
-            // Data that has waited for the new handler does not pass this meter again, so no read
-            // would cause a count.
+            meter.handlerBytes.add(heldBytes);
+            // Count soon without waiting for a read. The new handler may get buffered data, which
+            // has already passed this meter.
             connection.eventLoop().execute(meter::count);
         }
     }
@@ -109,22 +112,22 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
      * Counts the whole of a response until it is sent. Use this if the memory budget charges no
      * call for the response. Only on the event loop.
      */
-    public static void includeUntil(ChannelFuture sent, int responseBytes) {
-        int more = responseBytes - OUTPUT_BYTES_MAX;
-        ConnectionMeter meter = more > 0 && !sent.isDone() ? of(sent.channel()) : null;
+    public static void includeUntilSent(ChannelFuture sent, int responseBytes) {
+        int excessBytes = responseBytes - OUTPUT_BYTES_MAX;
+        ConnectionMeter meter = excessBytes > 0 && !sent.isDone() ? of(sent.channel()) : null;
         if (meter != null) {
-            meter.longResponseBytes += more;
-            var _ = sent.addListener(_ -> meter.longResponseBytes -= more);
+            meter.longResponseBytes += excessBytes;
+            var _ = sent.addListener(_ -> meter.longResponseBytes -= excessBytes);
             meter.count();
         }
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
-        if (!isCut && memory.isOverrunBy(owner)) {
-            memory.cut(this);
+        if (!isEvicted && memory.isOverrunBy(owner)) {
+            memory.evict(this);
         }
-        if (isCut) {
+        if (isEvicted) {
             ReferenceCountUtil.release(message);
         } else {
             ctx.fireChannelRead(message);
@@ -145,7 +148,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
         boolean isWasteful =
                 message instanceof ByteBuf bytes
-                        && bytes.capacity() > BUFFER_BYTES + 2L * bytes.readableBytes();
+                        && bytes.capacity() > BUFFER_OVERHEAD_BYTES + 2L * bytes.readableBytes();
         var _ =
                 ctx.write(
                         isWasteful && isBackedUp()
@@ -183,21 +186,21 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
 
     /** Adds up the connection's memory, and reports it if it has changed. */
     void count() {
-        if (isRemoved || isCut) {
+        if (isRemoved || isEvicted) {
             return;
         }
         long bytes = longResponseBytes;
         ChannelOutboundBuffer output = output();
         if (output != null && !output.isEmpty()) {
             bytes += Math.min(output.totalPendingWriteBytes(), OUTPUT_BYTES_MAX);
-            bytes += (long) BUFFER_BYTES * output.size();
+            bytes += (long) BUFFER_OVERHEAD_BYTES * output.size();
         }
-        for (int i = 0; i < parts.size(); i++) {
-            bytes += parts.get(i).getAsLong();
+        for (int i = 0; i < handlerBytes.size(); i++) {
+            bytes += handlerBytes.get(i).getAsLong();
         }
         bytes -= bytes % STEP_BYTES;
-        if (bytes > 0 && !isRecountPlanned) {
-            isRecountPlanned = true;
+        if (bytes > 0 && !isRecountScheduled) {
+            isRecountScheduled = true;
             var _ =
                     channel.eventLoop()
                             .schedule(this::recount, RECOUNT_MILLIS, TimeUnit.MILLISECONDS);
@@ -209,21 +212,21 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     }
 
     private void recount() {
-        isRecountPlanned = false;
+        isRecountScheduled = false;
         count();
     }
 
-    boolean isCut() {
-        return isCut;
+    boolean isEvicted() {
+        return isEvicted;
     }
 
     /**
      * Closes the connection because of its memory, and drops what it still reads. Any thread may
      * call this.
      */
-    void cut() {
-        isCut = true;
-        var _ = ConnectionHandler.cut(channel);
+    void evict() {
+        isEvicted = true;
+        var _ = ConnectionHandler.closeAbruptly(channel);
     }
 
     /**
@@ -233,8 +236,8 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
         isRemoved = true;
-        // A planned recount must not keep the handlers in memory.
-        parts.clear();
+        // A scheduled recount must not keep the handlers in memory.
+        handlerBytes.clear();
         memory.remove(this);
     }
 }

@@ -10,6 +10,9 @@ import java.util.concurrent.TimeUnit;
  * frames, requests for new streams beyond the limit of concurrent streams, and frames that violate
  * the protocol, so that the server must reset their stream. A flood would slow down the other
  * clients of the same event loop.
+ *
+ * <p>It also limits the control frames that wait for a client that does not read, and the bytes
+ * that the server discards after it has ended a connection.
  */
 final class FloodGuard {
     /**
@@ -27,12 +30,13 @@ final class FloodGuard {
      * The maximum number of control frames that may wait while the client does not read from its
      * socket. These are resets, window updates, and the responses to pings and settings.
      */
-    static final int UNREAD_RESPONSES_MAX = 10_000;
+    static final int UNREAD_CONTROL_FRAMES_MAX = 10_000;
 
     /**
      * How many bytes the server reads and discards after it has ended a connection. If it read
      * nothing, the kernel would spend much time on a receive buffer full of small packets. Only a
-     * client that sends large packets reaches this limit, and its full buffer costs little.
+     * client that sends large packets reaches this limit, and a buffer full of those costs the
+     * kernel little.
      */
     static final long DISCARDED_BYTES_MAX = 16 << 20;
 
@@ -43,13 +47,13 @@ final class FloodGuard {
 
     private final Ticker clock;
     private int uselessFrames;
-    private long periodStart;
+    private long periodStartNanos;
     private long discardedBytes;
-    private int unreadResponses;
+    private int unreadControlFrames;
 
     FloodGuard(Ticker clock) {
         this.clock = clock;
-        this.periodStart = clock.nanoTime();
+        this.periodStartNanos = clock.nanoTime();
     }
 
     /**
@@ -57,26 +61,26 @@ final class FloodGuard {
      *
      * @throws Http2Exception if the limit was exceeded within a second
      */
-    void count(int weight) throws Http2Exception {
+    void countUselessFrames(int weight) throws Http2Exception {
         uselessFrames += weight;
         if (uselessFrames <= USELESS_FRAMES_MAX) {
             return;
         }
         long now = clock.nanoTime();
-        if (now - periodStart < PERIOD_NANOS) {
+        if (now - periodStartNanos < PERIOD_NANOS) {
             throw flood();
         }
-        periodStart = now;
+        periodStartNanos = now;
         uselessFrames = weight;
     }
 
     /**
      * Records that the server writes a control frame. The frame counts toward {@link
-     * #UNREAD_RESPONSES_MAX} only if the socket is full.
+     * #UNREAD_CONTROL_FRAMES_MAX} only if the socket is full.
      */
-    void countResponse(boolean isSocketWritable) {
+    void countControlFrame(boolean isSocketWritable) {
         if (!isSocketWritable) {
-            unreadResponses++;
+            unreadControlFrames++;
         }
     }
 
@@ -84,17 +88,17 @@ final class FloodGuard {
      * Resets the count of waiting control frames. Call this when the socket becomes writable again,
      * which shows that the client reads.
      */
-    void forgetResponses() {
-        unreadResponses = 0;
+    void resetControlFrameCount() {
+        unreadControlFrames = 0;
     }
 
     /**
      * Checks the count of waiting control frames. Call this after each read.
      *
-     * @throws Http2Exception if too many responses wait in memory
+     * @throws Http2Exception if too many control frames wait in memory
      */
-    void checkResponses() throws Http2Exception {
-        if (unreadResponses > UNREAD_RESPONSES_MAX) {
+    void checkControlFrameCount() throws Http2Exception {
+        if (unreadControlFrames > UNREAD_CONTROL_FRAMES_MAX) {
             throw flood();
         }
     }

@@ -28,14 +28,14 @@ public final class HeaderBlock {
     final byte[] bytes;
 
     /**
-     * The offset of the last header if clients should add that header to their HPACK table;
-     * otherwise -1. See {@link Builder#buildWithFrequent}.
+     * If the client should add the block's last header to its HPACK table, the offset of that
+     * header; otherwise -1. See {@link Builder#buildWithIndexedHeader}.
      */
-    final int frequentAt;
+    final int indexedHeaderOffset;
 
-    private HeaderBlock(byte[] bytes, int frequentAt) {
+    private HeaderBlock(byte[] bytes, int indexedHeaderOffset) {
         this.bytes = bytes;
-        this.frequentAt = frequentAt;
+        this.indexedHeaderOffset = indexedHeaderOffset;
     }
 
     /** Starts the headers of a response with this HTTP status. */
@@ -70,7 +70,7 @@ public final class HeaderBlock {
 
         /** Ends the block. */
         public HeaderBlock build() {
-            return new HeaderBlock(out.toByteArray(), /* frequentAt= */ -1);
+            return new HeaderBlock(out.toByteArray(), /* indexedHeaderOffset= */ -1);
         }
 
         /**
@@ -78,7 +78,7 @@ public final class HeaderBlock {
          * second use on a connection, that header takes only one byte. Use this only for a few
          * short constants, because all of them must fit into the client's table.
          */
-        public HeaderBlock buildWithFrequent(String name, String value) {
+        public HeaderBlock buildWithIndexedHeader(String name, String value) {
             int start = out.size();
             return new HeaderBlock(add(name, value).out.toByteArray(), start);
         }

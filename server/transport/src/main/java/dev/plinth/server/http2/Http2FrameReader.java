@@ -27,13 +27,14 @@ import org.jspecify.annotations.Nullable;
  *  +------------+----------+-----------+------------+---------+
  * </pre>
  *
- * <p>A complete frame is read in place, without a copy. A DATA frame that arrives in several reads
- * is passed on in parts, and other such frames are copied until they are complete.
+ * <p>A complete frame is read in place, without a copy. If a frame arrives in several reads, it is
+ * collected in a buffer until it is complete. The exception is a DATA frame, whose parts are
+ * usually passed on as they arrive.
  */
 final class Http2FrameReader {
     /** Receives the frames. Buffers are valid only during the call. */
     interface Listener {
-        void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception;
+        void onHeaders(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception;
 
         /**
          * Receives a part of a request's body.
@@ -41,17 +42,17 @@ final class Http2FrameReader {
          * @param windowBytes the bytes that count against the flow-control windows: the data and
          *     its padding
          */
-        void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
+        void onData(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
                 throws Http2Exception;
 
         /**
          * Whether the stream is open and its request has not ended. Only then is an incomplete DATA
-         * frame passed on in parts, so that an unwelcome frame is refused once and not for each
-         * part.
+         * frame passed on in parts. Otherwise the listener gets the whole frame, so that it refuses
+         * the frame only once.
          */
         boolean awaitsData(int streamId);
 
-        void reset(int streamId) throws Http2Exception;
+        void onReset(int streamId) throws Http2Exception;
 
         /**
          * Receives the client's settings, as far as they concern a server.
@@ -60,14 +61,14 @@ final class Http2FrameReader {
          * @param initialWindow the size with which the client's stream windows start from now on;
          *     -1 for no change
          */
-        void settings(boolean shrinksTable, int initialWindow) throws Http2Exception;
+        void onSettings(boolean shrinksTable, int initialWindow) throws Http2Exception;
 
-        void ping(boolean isResponse, long content) throws Http2Exception;
+        void onPing(boolean isAck, long content) throws Http2Exception;
 
-        void windowUpdate(int streamId, int increment) throws Http2Exception;
+        void onWindowUpdate(int streamId, int increment) throws Http2Exception;
 
         /** Reports a frame without any content or effect, which may be part of a flood. */
-        void useless() throws Http2Exception;
+        void onUselessFrame() throws Http2Exception;
     }
 
     private static final byte[] PREFACE =
@@ -77,7 +78,8 @@ final class Http2FrameReader {
      * The longest header block that does not end the connection. It is a quarter above the limit
      * for headers, so that headers that are a little too long fail only their request.
      */
-    private static final int BLOCK_BYTES_MAX = RequestHead.BYTES_MAX + RequestHead.BYTES_MAX / 4;
+    private static final int HEADER_BLOCK_BYTES_MAX =
+            RequestHead.BYTES_MAX + RequestHead.BYTES_MAX / 4;
 
     private static final int GO_AWAY_BYTES_MIN = 8;
 
@@ -90,17 +92,17 @@ final class Http2FrameReader {
     private boolean hasSettings;
 
     /** The start of a frame whose end has not arrived yet. */
-    private @Nullable ByteBuf partial;
+    private @Nullable ByteBuf partialFrame;
 
     // The state of the DATA frame that is being passed on in parts.
     private int missingDataBytes;
-    private int dataStream;
+    private int dataStreamId;
     private boolean dataEndsStream;
 
     /** The start of a header block that more frames continue. */
-    private @Nullable ByteBuf block;
+    private @Nullable ByteBuf partialBlock;
 
-    private int blockStream;
+    private int blockStreamId;
     private boolean blockEndsStream;
 
     Http2FrameReader(ByteBufAllocator allocator, Listener listener) {
@@ -120,28 +122,32 @@ final class Http2FrameReader {
         while (in.isReadable()) {
             if (missingDataBytes > 0) {
                 readDataPart(in);
-            } else if (partial != null) {
-                continuePartialFrame(partial, in);
+            } else if (partialFrame != null) {
+                continuePartialFrame(partialFrame, in);
             } else if (missingBytes(in) <= 0) {
                 readFrame(in);
             } else if (!tryBeginDataInParts(in)) {
-                partial = allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
+                partialFrame =
+                        allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
             }
         }
     }
 
-    private void continuePartialFrame(ByteBuf begun, ByteBuf in) throws Http2Exception {
-        begun.writeBytes(in, Math.min(missingBytes(begun), in.readableBytes()));
-        boolean isWhole = missingBytes(begun) == 0;
+    private void continuePartialFrame(ByteBuf frameSoFar, ByteBuf in) throws Http2Exception {
+        frameSoFar.writeBytes(in, Math.min(missingBytes(frameSoFar), in.readableBytes()));
+        boolean isWhole = missingBytes(frameSoFar) == 0;
+        // The buffer is no longer needed if the frame is complete, or if it holds just the header
+        // of a DATA frame whose payload is passed on in parts.
         if (isWhole
-                || (begun.readableBytes() == FRAME_HEADER_LENGTH && tryBeginDataInParts(begun))) {
-            partial = null;
+                || (frameSoFar.readableBytes() == FRAME_HEADER_LENGTH
+                        && tryBeginDataInParts(frameSoFar))) {
+            partialFrame = null;
             try {
                 if (isWhole) {
-                    readFrame(begun);
+                    readFrame(frameSoFar);
                 }
             } finally {
-                begun.release();
+                frameSoFar.release();
             }
         }
     }
@@ -151,7 +157,7 @@ final class Http2FrameReader {
      * passed on in parts. Otherwise it consumes nothing.
      */
     private boolean tryBeginDataInParts(ByteBuf in) {
-        if (in.readableBytes() < FRAME_HEADER_LENGTH || block != null) {
+        if (in.readableBytes() < FRAME_HEADER_LENGTH || partialBlock != null) {
             return false;
         }
         int start = in.readerIndex();
@@ -164,7 +170,7 @@ final class Http2FrameReader {
             return false;
         }
         missingDataBytes = lengthAndType >>> Byte.SIZE;
-        dataStream = streamId;
+        dataStreamId = streamId;
         dataEndsStream = (flags & Http2Flags.END_STREAM) != 0;
         in.skipBytes(FRAME_HEADER_LENGTH);
         return true;
@@ -176,8 +182,8 @@ final class Http2FrameReader {
         int end = in.readerIndex() + length;
         missingDataBytes -= length;
         // Narrows the buffer to this part for the listener's call, which saves a slice.
-        listener.data(
-                dataStream, in.writerIndex(end), length, dataEndsStream && missingDataBytes == 0);
+        listener.onData(
+                dataStreamId, in.writerIndex(end), length, dataEndsStream && missingDataBytes == 0);
         in.setIndex(end, limit);
     }
 
@@ -210,16 +216,16 @@ final class Http2FrameReader {
 
     private void readPayload(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
         check(hasSettings || type == Http2FrameTypes.SETTINGS, "first frame is not SETTINGS");
-        ByteBuf begun = block;
-        if (begun != null) {
+        ByteBuf blockSoFar = partialBlock;
+        if (blockSoFar != null) {
             check(
-                    type == Http2FrameTypes.CONTINUATION && streamId == blockStream,
+                    type == Http2FrameTypes.CONTINUATION && streamId == blockStreamId,
                     "header block is interrupted");
-            readContinuation(begun, flags, in);
+            readContinuation(blockSoFar, flags, in);
         } else if (type == Http2FrameTypes.DATA) {
             int windowBytes = in.readableBytes();
             removePadding(flags, in);
-            listener.data(streamId, in, windowBytes, (flags & Http2Flags.END_STREAM) != 0);
+            listener.onData(streamId, in, windowBytes, (flags & Http2Flags.END_STREAM) != 0);
         } else if (type == Http2FrameTypes.HEADERS) {
             readHeaders(flags, streamId, in);
         } else {
@@ -244,28 +250,28 @@ final class Http2FrameReader {
         }
         boolean endsStream = (flags & Http2Flags.END_STREAM) != 0;
         if ((flags & Http2Flags.END_HEADERS) != 0) {
-            listener.headers(streamId, in, endsStream);
+            listener.onHeaders(streamId, in, endsStream);
         } else {
-            block = allocator.ioBuffer(in.readableBytes()).writeBytes(in);
-            blockStream = streamId;
+            partialBlock = allocator.ioBuffer(in.readableBytes()).writeBytes(in);
+            blockStreamId = streamId;
             blockEndsStream = endsStream;
         }
     }
 
-    private void readContinuation(ByteBuf begun, int flags, ByteBuf in) throws Http2Exception {
-        if (begun.readableBytes() + in.readableBytes() > BLOCK_BYTES_MAX) {
+    private void readContinuation(ByteBuf blockSoFar, int flags, ByteBuf in) throws Http2Exception {
+        if (blockSoFar.readableBytes() + in.readableBytes() > HEADER_BLOCK_BYTES_MAX) {
             throw connectionError(ENHANCE_YOUR_CALM, "headers are too long");
         }
         if (!in.isReadable()) {
-            listener.useless();
+            listener.onUselessFrame();
         }
-        begun.writeBytes(in);
+        blockSoFar.writeBytes(in);
         if ((flags & Http2Flags.END_HEADERS) != 0) {
-            block = null;
+            partialBlock = null;
             try {
-                listener.headers(blockStream, begun, blockEndsStream);
+                listener.onHeaders(blockStreamId, blockSoFar, blockEndsStream);
             } finally {
-                begun.release();
+                blockSoFar.release();
             }
         }
     }
@@ -273,28 +279,25 @@ final class Http2FrameReader {
     private void readControlFrame(byte type, int flags, int streamId, ByteBuf in)
             throws Http2Exception {
         int length = in.readableBytes();
-        boolean isResponse = (flags & Http2Flags.ACK) != 0;
+        boolean isAck = (flags & Http2Flags.ACK) != 0;
         switch (type) {
             case Http2FrameTypes.WINDOW_UPDATE -> {
                 checkSize(length == Integer.BYTES);
-                listener.windowUpdate(streamId, in.readInt() & Integer.MAX_VALUE);
+                listener.onWindowUpdate(streamId, in.readInt() & Integer.MAX_VALUE);
             }
             case Http2FrameTypes.RST_STREAM -> {
                 checkSize(length == Integer.BYTES);
-                listener.reset(streamId);
+                listener.onReset(streamId);
             }
             case Http2FrameTypes.PING -> {
                 check(streamId == 0, "PING on a stream");
                 checkSize(length == Long.BYTES);
-                listener.ping(isResponse, in.readLong());
+                listener.onPing(isAck, in.readLong());
             }
             case Http2FrameTypes.SETTINGS -> {
                 check(streamId == 0, "SETTINGS on a stream");
-                checkSize(
-                        isResponse
-                                ? length == 0
-                                : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
-                if (!isResponse) {
+                checkSize(isAck ? length == 0 : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
+                if (!isAck) {
                     hasSettings = true;
                     readSettings(in);
                 }
@@ -337,7 +340,7 @@ final class Http2FrameReader {
                 default -> {}
             }
         }
-        listener.settings(shrinksTable, initialWindow);
+        listener.onSettings(shrinksTable, initialWindow);
     }
 
     static void checkWindow(boolean holds) throws Http2Exception {
@@ -360,18 +363,19 @@ final class Http2FrameReader {
 
     /** The memory of incomplete frames and header blocks. */
     int heldBytes() {
-        return (partial == null ? 0 : partial.capacity()) + (block == null ? 0 : block.capacity());
+        return (partialFrame == null ? 0 : partialFrame.capacity())
+                + (partialBlock == null ? 0 : partialBlock.capacity());
     }
 
     /** Releases what is left of incomplete frames. */
     void release() {
-        if (partial != null) {
-            partial.release();
-            partial = null;
+        if (partialFrame != null) {
+            partialFrame.release();
+            partialFrame = null;
         }
-        if (block != null) {
-            block.release();
-            block = null;
+        if (partialBlock != null) {
+            partialBlock.release();
+            partialBlock = null;
         }
     }
 }

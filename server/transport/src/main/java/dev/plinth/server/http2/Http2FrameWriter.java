@@ -25,19 +25,19 @@ final class Http2FrameWriter {
     private static final int BUFFER_BYTES_MIN = 512;
 
     /** The most that a TLS record holds. */
-    static final int RECORD_BYTES = 16 << 10;
+    static final int TLS_RECORD_BYTES = 16 << 10;
 
     // The first bytes of HPACK's instructions, and the index of the newest entry of its table.
     private static final int INDEXED = 0x80;
-    private static final int LITERAL_TO_KEEP = 0x40;
+    private static final int LITERAL_WITH_INDEXING = 0x40;
     private static final int EMPTY_THE_TABLE = 0x20;
     private static final int NEWEST_INDEX = 62;
 
     private final ChannelHandlerContext ctx;
 
     /**
-     * The blocks whose last header the client has added to its HPACK table, the oldest first. See
-     * {@link HeaderBlock#frequentAt}.
+     * The header blocks that have an entry in the client's HPACK table, the oldest first. Only the
+     * last header of a block can go into the table; see {@link HeaderBlock#indexedHeaderOffset}.
      */
     private final List<HeaderBlock> blocksInTable = new ArrayList<>();
 
@@ -47,11 +47,11 @@ final class Http2FrameWriter {
      * Whether the next header block must begin by setting the size of the client's HPACK table to
      * 0.
      */
-    private boolean owesTableSize;
+    private boolean needsTableSizeUpdate;
 
     /**
-     * The buffer that collects frames; null if no frame has been written since the last one went to
-     * the channel.
+     * The buffer that collects frames; null if no frame has been written since the previous buffer
+     * went to the channel.
      */
     private @Nullable ByteBuf out;
 
@@ -59,10 +59,10 @@ final class Http2FrameWriter {
     private boolean needsFlush;
 
     /** The stream of the last frame in {@link #out}, if that is a frame of data; otherwise 0. */
-    private int dataStream;
+    private int lastDataStreamId;
 
     /** The offset in {@link #out} at which that DATA frame begins. */
-    private int dataAt;
+    private int lastDataFrameOffset;
 
     Http2FrameWriter(ChannelHandlerContext ctx) {
         this.ctx = ctx;
@@ -77,15 +77,15 @@ final class Http2FrameWriter {
      * Stops using the client's HPACK table. Call this if the client makes that table smaller than
      * the default.
      */
-    void giveUpTable() {
-        owesTableSize |= usesTable;
+    void stopUsingHpackTable() {
+        needsTableSizeUpdate |= usesTable;
         usesTable = false;
     }
 
     void headers(int streamId, HeaderBlock block, boolean endsStream) {
         int flags = endsStream ? Http2Flags.END_STREAM : 0;
-        int frequentAt = block.frequentAt;
-        if (frequentAt < 0 || !usesTable) {
+        int indexedOffset = block.indexedHeaderOffset;
+        if (indexedOffset < 0 || !usesTable) {
             literalHeaders(streamId, flags, block.bytes);
             return;
         }
@@ -93,8 +93,8 @@ final class Http2FrameWriter {
         int position = blocksInTable.indexOf(block);
         if (position >= 0) {
             // The client's table has the last header, so one byte with its index replaces it.
-            beginFrame(frequentAt + 1, Http2FrameTypes.HEADERS, flags, streamId)
-                    .writeBytes(block.bytes, 0, frequentAt)
+            beginFrame(indexedOffset + 1, Http2FrameTypes.HEADERS, flags, streamId)
+                    .writeBytes(block.bytes, 0, indexedOffset)
                     .writeByte(INDEXED | (NEWEST_INDEX + blocksInTable.size() - 1 - position));
         } else {
             // Sends the whole block, and marks its last header as one that the client adds to its
@@ -103,15 +103,15 @@ final class Http2FrameWriter {
             ByteBuf frame =
                     beginFrame(block.bytes.length, Http2FrameTypes.HEADERS, flags, streamId);
             int start = frame.writerIndex();
-            frame.writeBytes(block.bytes).setByte(start + frequentAt, LITERAL_TO_KEEP);
+            frame.writeBytes(block.bytes).setByte(start + indexedOffset, LITERAL_WITH_INDEXING);
         }
     }
 
     /** Writes a header block without using the client's table, in as many frames as it needs. */
     private void literalHeaders(int streamId, int flags, byte[] block) {
         byte[] bytes = block;
-        if (owesTableSize) {
-            owesTableSize = false;
+        if (needsTableSizeUpdate) {
+            needsTableSizeUpdate = false;
             bytes = new byte[block.length + 1];
             bytes[0] = EMPTY_THE_TABLE;
             System.arraycopy(block, 0, bytes, 1, block.length);
@@ -119,22 +119,22 @@ final class Http2FrameWriter {
         int at = 0;
         do {
             int length = Math.min(bytes.length - at, DEFAULT_MAX_FRAME_SIZE);
-            int end = at + length == bytes.length ? Http2Flags.END_HEADERS : 0;
+            int endFlag = at + length == bytes.length ? Http2Flags.END_HEADERS : 0;
             ByteBuf frame =
                     at == 0
-                            ? beginFrame(length, Http2FrameTypes.HEADERS, flags | end, streamId)
-                            : beginFrame(length, Http2FrameTypes.CONTINUATION, end, streamId);
+                            ? beginFrame(length, Http2FrameTypes.HEADERS, flags | endFlag, streamId)
+                            : beginFrame(length, Http2FrameTypes.CONTINUATION, endFlag, streamId);
             frame.writeBytes(bytes, at, length);
             at += length;
         } while (at < bytes.length);
     }
 
     void data(int streamId, byte[] bytes, int offset, int length) {
-        dataRoom(streamId, length).writeBytes(bytes, offset, length);
+        beginOrExtendDataFrame(streamId, length).writeBytes(bytes, offset, length);
     }
 
     void data(int streamId, ByteBuf bytes, int length) {
-        dataRoom(streamId, length).writeBytes(bytes, length);
+        beginOrExtendDataFrame(streamId, length).writeBytes(bytes, length);
     }
 
     /**
@@ -142,18 +142,21 @@ final class Http2FrameWriter {
      * frame has data of the same stream, this extends that frame, because each frame costs the
      * client time.
      */
-    private ByteBuf dataRoom(int streamId, int length) {
-        ByteBuf present = out;
-        if (present == null
-                || dataStream != streamId
-                || present.writerIndex() + length > RECORD_BYTES) {
+    private ByteBuf beginOrExtendDataFrame(int streamId, int length) {
+        ByteBuf current = out;
+        if (current == null
+                || lastDataStreamId != streamId
+                || current.writerIndex() + length > TLS_RECORD_BYTES) {
             ByteBuf frame = beginFrame(length, Http2FrameTypes.DATA, 0, streamId);
-            dataStream = streamId;
-            dataAt = frame.writerIndex() - FRAME_HEADER_LENGTH;
+            lastDataStreamId = streamId;
+            lastDataFrameOffset = frame.writerIndex() - FRAME_HEADER_LENGTH;
             return frame;
         }
         // The first three bytes of a frame are its length.
-        return bufferWithRoom(length).setMedium(dataAt, present.getUnsignedMedium(dataAt) + length);
+        return bufferWithRoom(length)
+                .setMedium(
+                        lastDataFrameOffset,
+                        current.getUnsignedMedium(lastDataFrameOffset) + length);
     }
 
     /**
@@ -163,7 +166,8 @@ final class Http2FrameWriter {
     void wholeChunk(int streamId, ByteBuf chunk) {
         int end = chunk.writerIndex();
         int length = chunk.readableBytes();
-        header(chunk.clear(), length, Http2FrameTypes.DATA, 0, streamId).writerIndex(end);
+        writeFrameHeader(chunk.clear(), length, Http2FrameTypes.DATA, 0, streamId).writerIndex(end);
+        // First write the frames that were collected before the chunk, and then the chunk itself.
         writeBufferToChannel();
         out = chunk;
         writeBufferToChannel();
@@ -182,8 +186,8 @@ final class Http2FrameWriter {
         beginFrame(Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, streamId).writeInt(increment);
     }
 
-    void ping(boolean isResponse, long content) {
-        beginFrame(Long.BYTES, Http2FrameTypes.PING, isResponse ? Http2Flags.ACK : 0, 0)
+    void ping(boolean isAck, long content) {
+        beginFrame(Long.BYTES, Http2FrameTypes.PING, isAck ? Http2Flags.ACK : 0, 0)
                 .writeLong(content);
     }
 
@@ -197,7 +201,7 @@ final class Http2FrameWriter {
                 .writeInt(headerBytesMax);
     }
 
-    void settingsResponse() {
+    void settingsAck() {
         var _ = beginFrame(0, Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0);
     }
 
@@ -211,24 +215,26 @@ final class Http2FrameWriter {
 
     /** Writes the header of a frame. Returns a buffer with room for the payload. */
     private ByteBuf beginFrame(int length, byte type, int flags, int streamId) {
-        dataStream = 0;
-        return header(bufferWithRoom(FRAME_HEADER_LENGTH + length), length, type, flags, streamId);
+        lastDataStreamId = 0;
+        return writeFrameHeader(
+                bufferWithRoom(FRAME_HEADER_LENGTH + length), length, type, flags, streamId);
     }
 
-    private static ByteBuf header(ByteBuf to, int length, byte type, int flags, int streamId) {
+    private static ByteBuf writeFrameHeader(
+            ByteBuf to, int length, byte type, int flags, int streamId) {
         return to.writeInt(length << Byte.SIZE | type).writeByte(flags).writeInt(streamId);
     }
 
     private ByteBuf bufferWithRoom(int bytes) {
-        ByteBuf present = out;
-        if (present != null && present.writerIndex() + bytes <= RECORD_BYTES) {
-            // Growing in one step copies the frames so far only once.
-            return present.isWritable(bytes) ? present : present.capacity(RECORD_BYTES);
+        ByteBuf current = out;
+        if (current != null && current.writerIndex() + bytes <= TLS_RECORD_BYTES) {
+            // Grow to the full size in one step, so that the collected frames are copied only once.
+            return current.isWritable(bytes) ? current : current.capacity(TLS_RECORD_BYTES);
         }
         writeBufferToChannel();
         // If a buffer has already gone out since the last flush, much more will probably follow.
-        int usual = needsFlush ? RECORD_BYTES : BUFFER_BYTES_MIN;
-        ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, usual));
+        int minCapacity = needsFlush ? TLS_RECORD_BYTES : BUFFER_BYTES_MIN;
+        ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, minCapacity));
         out = next;
         return next;
     }

@@ -5,14 +5,17 @@ package dev.plinth.server.http2;
  * stream or a connection. Only the connection's event loop uses this class.
  */
 final class ReceiveWindow {
-    /** How much of a request may wait until the server reads it. */
+    /**
+     * A stream's usual window: how many bytes of a request the client may send before the server
+     * reads them.
+     */
     static final int STREAM_BYTES = 1 << 20;
 
     /**
      * A stream's window if requests may have to wait for memory. It is small, because each waiting
      * request holds this much. HTTP/2 starts with a window of this size.
      */
-    static final int NARROW_STREAM_BYTES = 65_535;
+    static final int SMALL_STREAM_BYTES = 65_535;
 
     /**
      * The window that all requests of a connection share. It is larger than a stream's, so a
@@ -21,9 +24,9 @@ final class ReceiveWindow {
     static final int CONNECTION_BYTES = 4 << 20;
 
     /**
-     * The most request bytes of one connection that may be parked. Bytes are parked when their
-     * stream's response is stalled because the client does not read it. They then no longer count
-     * against the connection's window.
+     * The most request bytes of one connection that may be <em>parked</em>. If a client does not
+     * read a stream's response, the server parks that stream's waiting request bytes: it keeps
+     * them, but no longer counts them against the connection's window.
      */
     static final int PARKED_BYTES_MAX = 16 << 20;
 
@@ -34,11 +37,11 @@ final class ReceiveWindow {
 
     /**
      * The bytes that the server has consumed since its last window update. Negative if {@link
-     * #expect} has granted bytes in advance.
+     * #widenTo} has granted bytes in advance.
      */
     private int consumedBytes;
 
-    private boolean isHeld;
+    private boolean isPaused;
 
     ReceiveWindow(int size) {
         this.size = size;
@@ -46,18 +49,18 @@ final class ReceiveWindow {
     }
 
     /** Counts received bytes. Returns false if the client was not allowed to send them. */
-    boolean take(int bytes) {
+    boolean tryReceive(int bytes) {
         allowedBytes -= bytes;
         return allowedBytes >= 0;
     }
 
     /**
      * Counts consumed bytes, and returns the increment for the window update. That is 0 until a
-     * quarter of the window has been consumed, and during a {@link #hold}.
+     * quarter of the window has been consumed, and during a {@link #pause}.
      */
-    int free(int bytes) {
+    int consume(int bytes) {
         consumedBytes += bytes;
-        if (consumedBytes < size / 4 || isHeld) {
+        if (consumedBytes < size / 4 || isPaused) {
             return 0;
         }
         int granted = consumedBytes;
@@ -66,17 +69,17 @@ final class ReceiveWindow {
         return granted;
     }
 
-    /** Stops reopening the window until {@link #expect} is called. */
-    void hold() {
-        isHeld = true;
+    /** Stops reopening the window until {@link #widenTo} is called. */
+    void pause() {
+        isPaused = true;
     }
 
     /**
-     * Ends a {@link #hold}, and widens the window so that the client can send this many bytes at
+     * Ends a {@link #pause}, and widens the window so that the client can send this many bytes at
      * once. Returns the increment for the window update; 0 if none is needed.
      */
-    int expect(int bytes) {
-        isHeld = false;
+    int widenTo(int bytes) {
+        isPaused = false;
         int granted = Math.max(0, bytes - allowedBytes);
         allowedBytes += granted;
         consumedBytes -= granted;

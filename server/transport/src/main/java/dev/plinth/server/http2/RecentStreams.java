@@ -7,45 +7,45 @@ package dev.plinth.server.http2;
  * odd stream numbers.
  */
 final class RecentStreams {
-    private int newest = -1;
+    private int newestId = -1;
 
     // Bit 0 stands for the newest stream, bit 1 for the odd number before it, and so on.
-    private long opened;
-    private long finished;
+    private long openedBits;
+    private long finishedBits;
 
     /**
      * The highest stream number so far, or -1. Clients number their requests in ascending order.
      */
-    int newest() {
-        return newest;
+    int newestId() {
+        return newestId;
     }
 
     /** Records that the client has opened a stream whose number is above all earlier ones. */
-    void open(int streamId) {
-        long steps = ((long) streamId - newest) / 2;
-        opened = (steps < Long.SIZE ? opened << steps : 0) | 1;
-        finished = steps < Long.SIZE ? finished << steps : 0;
-        newest = streamId;
+    void markOpened(int streamId) {
+        long steps = ((long) streamId - newestId) / 2;
+        openedBits = (steps < Long.SIZE ? openedBits << steps : 0) | 1;
+        finishedBits = steps < Long.SIZE ? finishedBits << steps : 0;
+        newestId = streamId;
     }
 
     /**
      * Records that the client knows of the stream's end, so that further frames on it are errors.
      */
-    void finish(int streamId) {
-        finished |= bit(streamId);
+    void markFinished(int streamId) {
+        finishedBits |= bit(streamId);
     }
 
     /**
      * Records that the server has reset the stream, so that frames which are still on their way are
      * ignored.
      */
-    void excuse(int streamId) {
-        opened |= bit(streamId);
-        finished &= ~bit(streamId);
+    void markResetByServer(int streamId) {
+        openedBits |= bit(streamId);
+        finishedBits &= ~bit(streamId);
     }
 
     boolean isFinished(int streamId) {
-        return (finished & bit(streamId)) != 0;
+        return (finishedBits & bit(streamId)) != 0;
     }
 
     /**
@@ -53,12 +53,12 @@ final class RecentStreams {
      * stream as closed.
      */
     boolean isSkipped(int streamId) {
-        return (~opened & bit(streamId)) != 0;
+        return (~openedBits & bit(streamId)) != 0;
     }
 
     /** The mask of a stream's bit; 0 if the stream is too old to be remembered. */
     private long bit(int streamId) {
-        int age = (newest - streamId) / 2;
+        int age = (newestId - streamId) / 2;
         return age < Long.SIZE ? 1L << age : 0;
     }
 }

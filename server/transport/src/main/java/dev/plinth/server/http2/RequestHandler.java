@@ -9,7 +9,7 @@ public interface RequestHandler {
      * Begins a request.
      *
      * @param head the request's headers; valid only until this method returns
-     * @return receives the rest of the request
+     * @return the listener that receives the rest of the request
      * @throws Http2Exception if the request is malformed. This resets the stream.
      */
     StreamListener open(ServerStream stream, RequestHead head) throws Http2Exception;

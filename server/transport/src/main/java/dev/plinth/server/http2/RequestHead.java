@@ -28,14 +28,14 @@ public final class RequestHead {
     static final int USUAL_BYTES_MAX = 4 << 10;
 
     /**
-     * The most header bytes beyond {@link #USUAL_BYTES_MAX} that all open streams of a connection
-     * may have together. A handler keeps its headers, and with HPACK a few hundred bytes on the
-     * wire can stand for a megabyte.
+     * The limit for the sum of {@link #extraBytes} over all open streams of a connection. It is
+     * needed because a handler keeps its headers, and with HPACK a few hundred bytes on the wire
+     * can stand for a megabyte.
      */
     static final int EXTRA_BYTES_MAX = 8 << 20;
 
     /** What HPACK counts for a header besides its name and value. */
-    private static final int FIELD_BYTES = 32;
+    private static final int HPACK_OVERHEAD_BYTES = 32;
 
     /** The heap that the objects of one header take, in addition to the size that HPACK counts. */
     private static final int OBJECT_BYTES = 96;
@@ -52,9 +52,9 @@ public final class RequestHead {
             };
 
     /** The name of the first header, its value, the name of the second, and so on. */
-    private AsciiString[] texts = new AsciiString[2 * USUAL_FIELDS_MAX];
+    private AsciiString[] namesAndValues = new AsciiString[2 * USUAL_FIELDS_MAX];
 
-    private int size;
+    private int headerCount;
     private int bytes;
 
     RequestHead() {}
@@ -66,29 +66,29 @@ public final class RequestHead {
      *     connection error if the block cannot be decoded
      */
     void decode(int streamId, ByteBuf block) throws Http2Exception {
-        // The decoder passes each header to the collector, which stores it in texts.
+        // The decoder passes each header to the collector, which stores it in namesAndValues.
         var _ = decoder.decodeHeaders(streamId, block);
     }
 
     /** Forgets the headers, which may be long or secret. */
     void clear() {
-        if (size > USUAL_FIELDS_MAX) {
-            texts = new AsciiString[2 * USUAL_FIELDS_MAX];
+        if (headerCount > USUAL_FIELDS_MAX) {
+            namesAndValues = new AsciiString[2 * USUAL_FIELDS_MAX];
         } else {
-            Arrays.fill(texts, 0, 2 * size, AsciiString.EMPTY_STRING);
+            Arrays.fill(namesAndValues, 0, 2 * headerCount, AsciiString.EMPTY_STRING);
         }
-        size = 0;
+        headerCount = 0;
         bytes = 0;
     }
 
     /** The size of the headers, as HPACK counts it. */
-    public int bytes() {
+    public int hpackBytes() {
         return bytes;
     }
 
     /** Estimates the heap that a copy of the headers takes. */
     int heapBytes() {
-        return bytes + OBJECT_BYTES * size;
+        return bytes + OBJECT_BYTES * headerCount;
     }
 
     /** The bytes by which the headers exceed {@link #USUAL_BYTES_MAX}; mostly 0. */
@@ -97,21 +97,21 @@ public final class RequestHead {
     }
 
     /** The number of headers, including those whose name starts with a colon. */
-    public int size() {
-        return size;
+    public int headerCount() {
+        return headerCount;
     }
 
     public AsciiString name(int index) {
-        return texts[2 * index];
+        return namesAndValues[2 * index];
     }
 
     public AsciiString value(int index) {
-        return texts[2 * index + 1];
+        return namesAndValues[2 * index + 1];
     }
 
     /** The value of the first header with this name; null if there is none. */
     public @Nullable AsciiString get(AsciiString name) {
-        for (int i = 0; i < size; i++) {
+        for (int i = 0; i < headerCount; i++) {
             AsciiString other = name(i);
             if (other.length() == name.length() && other.equals(name)) {
                 return value(i);
@@ -128,8 +128,8 @@ public final class RequestHead {
     public Http2Headers copy() {
         Http2Headers copy =
                 new DefaultHttp2Headers(
-                        /* validateNames= */ true, /* validateValues= */ true, size);
-        for (int i = 0; i < size; i++) {
+                        /* validateNames= */ true, /* validateValues= */ true, headerCount);
+        for (int i = 0; i < headerCount; i++) {
             copy.add(name(i), value(i));
         }
         return copy;
@@ -155,13 +155,13 @@ public final class RequestHead {
                 // a few characters can ask for gigabytes of padding.
                 throw new IllegalArgumentException("unknown pseudo-header");
             }
-            if (2 * RequestHead.this.size == texts.length) {
-                texts = Arrays.copyOf(texts, 2 * texts.length);
+            if (2 * RequestHead.this.headerCount == namesAndValues.length) {
+                namesAndValues = Arrays.copyOf(namesAndValues, 2 * namesAndValues.length);
             }
-            int at = 2 * RequestHead.this.size++;
-            texts[at] = ascii;
-            texts[at + 1] = (AsciiString) value;
-            bytes += FIELD_BYTES + ascii.length() + texts[at + 1].length();
+            int at = 2 * RequestHead.this.headerCount++;
+            namesAndValues[at] = ascii;
+            namesAndValues[at + 1] = (AsciiString) value;
+            bytes += HPACK_OVERHEAD_BYTES + ascii.length() + namesAndValues[at + 1].length();
             return this;
         }
     }

@@ -21,17 +21,17 @@ abstract sealed class SendQueue permits ServerStream {
 
     /**
      * Replaces {@link #READY_BYTES} for a stream that opens while its connection has at least
-     * {@link #ROOMY_STREAMS_MAX} other streams.
+     * {@link #MANY_STREAMS} other streams.
      */
-    static final int CROWDED_READY_BYTES = 4 << 10;
+    static final int MANY_STREAMS_READY_BYTES = 4 << 10;
 
-    static final int ROOMY_STREAMS_MAX = 256;
+    static final int MANY_STREAMS = 256;
 
-    /** Replaces {@link #READY_BYTES} after {@link #keepShort}. */
-    static final int SHORT_READY_BYTES = 1 << 10;
+    /** Replaces {@link #READY_BYTES} after {@link #useSmallLimit}. */
+    static final int SMALL_READY_BYTES = 1 << 10;
 
     /** What the queue still has to send after {@link #drain}. */
-    enum Rest {
+    enum Remainder {
         NOTHING,
         DATA,
         /** The last frame of the response has been written. */
@@ -50,12 +50,12 @@ abstract sealed class SendQueue permits ServerStream {
         }
     }
 
-    private static final class Bytes extends Part {
+    private static final class ArrayPart extends Part {
         final byte[] array;
         int start;
         int end;
 
-        Bytes(int capacity) {
+        ArrayPart(int capacity) {
             array = new byte[capacity];
         }
 
@@ -63,14 +63,14 @@ abstract sealed class SendQueue permits ServerStream {
          * Wraps an array that others may share. The part counts as full, so that nothing is
          * appended to it.
          */
-        Bytes(byte[] shared, int start) {
+        ArrayPart(byte[] shared, int start) {
             this.array = shared;
             this.start = start;
             this.end = shared.length;
         }
     }
 
-    private static final class Buffer extends Part {
+    private static final class BufferPart extends Part {
         final ByteBuf content;
 
         /**
@@ -79,7 +79,7 @@ abstract sealed class SendQueue permits ServerStream {
          */
         boolean isWholeFrame;
 
-        Buffer(ByteBuf content, boolean isWholeFrame) {
+        BufferPart(ByteBuf content, boolean isWholeFrame) {
             this.content = content;
             this.isWholeFrame = isWholeFrame;
         }
@@ -89,12 +89,12 @@ abstract sealed class SendQueue permits ServerStream {
     private static final class End extends Part {}
 
     /**
-     * The queue is ready while it holds fewer bytes than this. It is written before the volatile
-     * {@link #bytes}, which makes it visible to threads without the lock.
+     * The queue is ready while it holds fewer bytes than this. Threads without the lock see its
+     * changes, because each is followed by a write of the volatile {@link #queuedBytes}.
      */
-    private int readyBytes;
+    private int readyLimitBytes;
 
-    private boolean isKeptShort;
+    private boolean hasSmallLimit;
     private @Nullable Part first;
     private @Nullable Part last;
 
@@ -108,10 +108,10 @@ abstract sealed class SendQueue permits ServerStream {
     private boolean isComplete;
 
     /** Whether the event loop knows that there are parts. */
-    private boolean isAnnounced;
+    private boolean isLoopNotified;
 
     /** The bytes of data in the queue. Written with the lock held. */
-    private volatile long bytes;
+    private volatile long queuedBytes;
 
     /** Whether the queue has been too full since it last became ready. */
     private boolean wasFull;
@@ -125,28 +125,28 @@ abstract sealed class SendQueue permits ServerStream {
     boolean hasBecomeReady;
 
     SendQueue(int otherStreams) {
-        readyBytes = otherStreams < ROOMY_STREAMS_MAX ? READY_BYTES : CROWDED_READY_BYTES;
+        readyLimitBytes = otherStreams < MANY_STREAMS ? READY_BYTES : MANY_STREAMS_READY_BYTES;
     }
 
     /** Whether so little of the response waits to be sent that the caller should write more. */
     public final boolean isReady() {
-        return bytes < readyBytes;
+        return queuedBytes < readyLimitBytes;
     }
 
     /**
-     * Lowers the limit of {@link #isReady} to {@link #SHORT_READY_BYTES} from now on. Once the
+     * Lowers the limit of {@link #isReady} to {@link #SMALL_READY_BYTES} from now on. Once the
      * queue has reached that limit, it becomes ready again only when it is empty, because the last
      * unsent byte of a part keeps the whole part in memory.
      */
-    public final synchronized void keepShort() {
-        isKeptShort = true;
-        readyBytes = SHORT_READY_BYTES;
-        // Adding 0 updates readyBytes and wasFull for the new limit.
-        addToWaitingBytes(0);
+    public final synchronized void useSmallLimit() {
+        hasSmallLimit = true;
+        readyLimitBytes = SMALL_READY_BYTES;
+        // Adding 0 updates readyLimitBytes and wasFull for the new limit.
+        addToQueuedBytes(0);
     }
 
-    final long waitingBytes() {
-        return bytes;
+    final long queuedBytes() {
+        return queuedBytes;
     }
 
     synchronized void addHeaders(HeaderBlock block, boolean isLast) {
@@ -162,7 +162,7 @@ abstract sealed class SendQueue permits ServerStream {
             return false;
         }
         isComplete = true;
-        addToWaitingBytes(body.length);
+        addToQueuedBytes(body.length);
         if (first == null && headers != null) {
             wholeHeaders = headers;
             wholeBody = body;
@@ -170,16 +170,16 @@ abstract sealed class SendQueue permits ServerStream {
         } else {
             appendRest(headers, body, trailers);
         }
-        boolean wasAnnounced = isAnnounced;
-        isAnnounced = true;
-        return !wasAnnounced;
+        boolean wasNotified = isLoopNotified;
+        isLoopNotified = true;
+        return !wasNotified;
     }
 
     private void appendRest(@Nullable HeaderBlock headers, byte[] body, HeaderBlock trailers) {
         if (headers != null) {
             append(new Headers(headers));
         }
-        append(new Bytes(body, 0));
+        append(new ArrayPart(body, 0));
         append(new Headers(trailers));
     }
 
@@ -198,25 +198,27 @@ abstract sealed class SendQueue permits ServerStream {
         if (isComplete) {
             return;
         }
-        if (last instanceof Bytes open && open.array.length - open.end >= length) {
-            encoder.encode(item, open.array, open.end, length);
-            open.end += length;
+        if (last instanceof ArrayPart tail && tail.array.length - tail.end >= length) {
+            encoder.encode(item, tail.array, tail.end, length);
+            tail.end += length;
         } else {
-            // The more is waiting, the more will probably follow before the event loop drains the
-            // queue.
-            Bytes part = new Bytes(Math.max(length, (int) Math.min(bytes, DEFAULT_MAX_FRAME_SIZE)));
+            // Leave room for later items. If much is queued already, more will probably follow
+            // before the event loop drains the queue.
+            ArrayPart part =
+                    new ArrayPart(
+                            Math.max(length, (int) Math.min(queuedBytes, DEFAULT_MAX_FRAME_SIZE)));
             encoder.encode(item, part.array, 0, length);
             part.end = length;
             append(part);
         }
-        addToWaitingBytes(length);
+        addToQueuedBytes(length);
     }
 
     /** Adds an array from an offset to its end, without copying it. */
     synchronized void addShared(byte[] array, int offset) {
         if (!isComplete) {
-            append(new Bytes(array, offset));
-            addToWaitingBytes(array.length - offset);
+            append(new ArrayPart(array, offset));
+            addToQueuedBytes(array.length - offset);
         }
     }
 
@@ -230,8 +232,8 @@ abstract sealed class SendQueue permits ServerStream {
         if (isComplete || !content.isReadable()) {
             content.release();
         } else {
-            append(new Buffer(content, isWholeFrame));
-            addToWaitingBytes(content.readableBytes());
+            append(new BufferPart(content, isWholeFrame));
+            addToQueuedBytes(content.readableBytes());
         }
     }
 
@@ -244,44 +246,44 @@ abstract sealed class SendQueue permits ServerStream {
         last = part;
     }
 
-    private void addToWaitingBytes(int more) {
-        long sum = bytes + more;
-        if (isKeptShort) {
+    private void addToQueuedBytes(int deltaBytes) {
+        long sum = queuedBytes + deltaBytes;
+        if (hasSmallLimit) {
             // A limit of 1 means that the queue is ready again only when it is empty.
-            readyBytes = sum < readyBytes ? SHORT_READY_BYTES : 1;
+            readyLimitBytes = sum < readyLimitBytes ? SMALL_READY_BYTES : 1;
         }
-        bytes = sum;
-        wasFull |= sum >= readyBytes;
+        queuedBytes = sum;
+        wasFull |= sum >= readyLimitBytes;
     }
 
     /**
      * Marks the waiting parts as known to the event loop. Returns true if there are parts that it
      * did not know of, so that the caller must wake it.
      */
-    synchronized boolean announce() {
-        if (isAnnounced || first == null) {
+    synchronized boolean markLoopNotified() {
+        if (isLoopNotified || first == null) {
             return false;
         }
-        isAnnounced = true;
+        isLoopNotified = true;
         return true;
     }
 
     /** Writes parts as frames, with at most {@code bytesMax} of data. */
-    synchronized Rest drain(Http2FrameWriter out, int streamId, int bytesMax) {
-        int left = bytesMax;
+    synchronized Remainder drain(Http2FrameWriter out, int streamId, int bytesMax) {
+        int bytesLeft = bytesMax;
         byte[] body = wholeBody;
         if (body != null) {
             wholeBody = null;
-            if (body.length <= left) {
+            if (body.length <= bytesLeft) {
                 out.headers(streamId, requireNonNull(wholeHeaders), /* endsStream= */ false);
                 out.data(streamId, body, 0, body.length);
                 out.headers(streamId, requireNonNull(wholeTrailers), /* endsStream= */ true);
-                left -= body.length;
+                bytesLeft -= body.length;
             } else {
                 appendRest(wholeHeaders, body, requireNonNull(wholeTrailers));
             }
         }
-        // The loop leaves part at the first part that is not completely written, or at null.
+        // After the loop, "part" is the first one that is not completely written; null if all are.
         Part part = first;
         for (; part != null; part = part.next) {
             // If framing fails, the earlier parts must not be released a second time.
@@ -289,64 +291,64 @@ abstract sealed class SendQueue permits ServerStream {
             boolean isLast = isComplete && part.next == null;
             if (part instanceof Headers headers) {
                 out.headers(streamId, headers.block, isLast);
-            } else if (part instanceof Bytes some) {
-                int length = Math.min(left, some.end - some.start);
+            } else if (part instanceof ArrayPart arrayPart) {
+                int length = Math.min(bytesLeft, arrayPart.end - arrayPart.start);
                 if (length > 0) {
-                    out.data(streamId, some.array, some.start, length);
+                    out.data(streamId, arrayPart.array, arrayPart.start, length);
                 }
-                some.start += length;
-                left -= length;
-                if (some.start < some.end) {
+                arrayPart.start += length;
+                bytesLeft -= length;
+                if (arrayPart.start < arrayPart.end) {
                     break;
                 }
-            } else if (part instanceof Buffer some) {
-                int length = some.content.readableBytes();
-                if (some.isWholeFrame && length <= left) {
-                    out.wholeChunk(streamId, some.content);
-                    left -= length;
+            } else if (part instanceof BufferPart bufferPart) {
+                int length = bufferPart.content.readableBytes();
+                if (bufferPart.isWholeFrame && length <= bytesLeft) {
+                    out.wholeChunk(streamId, bufferPart.content);
+                    bytesLeft -= length;
                     continue;
                 }
-                if (left == 0 || (some.isWholeFrame && left < bytesMax)) {
-                    // The next drain may have room for the whole buffer. A full chunk then needs no
-                    // copy.
+                if (bytesLeft == 0 || (bufferPart.isWholeFrame && bytesLeft < bytesMax)) {
+                    // Stop if there is no room. Also do not split a full chunk after other data:
+                    // the next drain may have room for all of it, which saves a copy.
                     break;
                 }
-                length = Math.min(left, length);
-                out.data(streamId, some.content, length);
-                some.isWholeFrame = false;
-                left -= length;
-                if (some.content.isReadable()) {
+                length = Math.min(bytesLeft, length);
+                out.data(streamId, bufferPart.content, length);
+                bufferPart.isWholeFrame = false;
+                bytesLeft -= length;
+                if (bufferPart.content.isReadable()) {
                     break;
                 }
-                some.content.release();
+                bufferPart.content.release();
             } else {
                 out.endOfData(streamId);
             }
         }
-        drainedBytes = bytesMax - left;
-        addToWaitingBytes(-drainedBytes);
+        drainedBytes = bytesMax - bytesLeft;
+        addToQueuedBytes(-drainedBytes);
         hasBecomeReady = wasFull && isReady();
         wasFull &= !hasBecomeReady;
         first = part;
         if (part != null) {
-            return Rest.DATA;
+            return Remainder.DATA;
         }
         last = null;
-        isAnnounced = false;
-        return isComplete ? Rest.ENDED : Rest.NOTHING;
+        isLoopNotified = false;
+        return isComplete ? Remainder.ENDED : Remainder.NOTHING;
     }
 
     /** Drops all parts, also those that are added later. */
     synchronized void discard() {
         isComplete = true;
         for (Part part = first; part != null; part = part.next) {
-            if (part instanceof Buffer some) {
-                some.content.release();
+            if (part instanceof BufferPart bufferPart) {
+                bufferPart.content.release();
             }
         }
         first = null;
         last = null;
         wholeBody = null;
-        bytes = 0;
+        queuedBytes = 0;
     }
 }

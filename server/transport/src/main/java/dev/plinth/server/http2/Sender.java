@@ -30,7 +30,7 @@ final class Sender implements Runnable {
     private final StreamList awaitingTurn = new StreamList();
 
     /** Streams whose turn came while the connection's window was closed. They go first. */
-    private final StreamList awaitingWindow = new StreamList();
+    private final StreamList awaitingConnectionWindow = new StreamList();
 
     /**
      * The streams that other threads have passed to {@link #wake}. Guarded by this object's lock.
@@ -38,16 +38,16 @@ final class Sender implements Runnable {
     private List<ServerStream> woken = new ArrayList<>();
 
     /** Whether a call of {@link #run} is pending. Written with the lock held. */
-    private volatile boolean isDue;
+    private volatile boolean isRunPending;
 
     /**
      * An empty list that is swapped with {@link #woken}, so that taking those streams allocates
      * nothing.
      */
-    private List<ServerStream> spare = new ArrayList<>();
+    private List<ServerStream> spareList = new ArrayList<>();
 
     /** How many more bytes of data the client accepts on this connection. */
-    private long window = DEFAULT_WINDOW_SIZE;
+    private long connectionWindow = DEFAULT_WINDOW_SIZE;
 
     private int initialStreamWindow = DEFAULT_WINDOW_SIZE;
     private boolean isRunning;
@@ -76,13 +76,13 @@ final class Sender implements Runnable {
         if (channel.eventLoop().inEventLoop()) {
             if (!stream.isClosed) {
                 awaitingTurn.add(stream);
-                writable();
+                scheduleRunIfIdle();
             }
             return;
         }
         synchronized (this) {
             woken.add(stream);
-            if (!becomeDue()) {
+            if (!markRunPending()) {
                 return;
             }
         }
@@ -91,7 +91,7 @@ final class Sender implements Runnable {
 
     /** Makes sure that frames which were written outside of {@link #run} are sent. */
     void flushSoon() {
-        if (!isDue && becomeDue()) {
+        if (!isRunPending && markRunPending()) {
             schedule();
         }
     }
@@ -101,14 +101,14 @@ final class Sender implements Runnable {
      * scheduled for it.
      */
     void expectRun() {
-        var _ = becomeDue();
+        var _ = markRunPending();
     }
 
     /** Marks a run as pending. Returns false if one was pending already. */
-    private synchronized boolean becomeDue() {
-        boolean wasDue = isDue;
-        isDue = true;
-        return !wasDue;
+    private synchronized boolean markRunPending() {
+        boolean wasPending = isRunPending;
+        isRunPending = true;
+        return !wasPending;
     }
 
     private void schedule() {
@@ -123,7 +123,7 @@ final class Sender implements Runnable {
      * Schedules a {@link #run}, unless one is in progress or pending. Call this when the socket
      * accepts more, or when there is more to send.
      */
-    void writable() {
+    void scheduleRunIfIdle() {
         if (!isRunning) {
             flushSoon();
         }
@@ -139,20 +139,26 @@ final class Sender implements Runnable {
         return sentBytes;
     }
 
-    /** Opens the connection's window. Returns false if it has become too large. */
+    /**
+     * Applies a WINDOW_UPDATE to the connection's window. Returns false if the window then exceeds
+     * HTTP/2's maximum.
+     */
     boolean openWindow(int increment) {
-        window += increment;
-        return window <= Integer.MAX_VALUE;
+        connectionWindow += increment;
+        return connectionWindow <= Integer.MAX_VALUE;
     }
 
-    /** Opens a stream's window. Returns false if it has become too large. */
+    /**
+     * Applies a WINDOW_UPDATE to a stream's window. Returns false if the window then exceeds
+     * HTTP/2's maximum.
+     */
     boolean openWindow(ServerStream stream, int increment) {
         stream.sendCredit += increment;
-        if (stream.isStalled && window(stream) > 0) {
+        if (stream.isStalled && streamWindow(stream) > 0) {
             stream.isStalled = false;
             awaitingTurn.add(stream);
         }
-        return window(stream) <= Integer.MAX_VALUE;
+        return streamWindow(stream) <= Integer.MAX_VALUE;
     }
 
     /**
@@ -166,7 +172,7 @@ final class Sender implements Runnable {
         return !grows || streams.all().stream().allMatch(stream -> openWindow(stream, 0));
     }
 
-    private long window(ServerStream stream) {
+    private long streamWindow(ServerStream stream) {
         return initialStreamWindow + stream.sendCredit;
     }
 
@@ -183,10 +189,12 @@ final class Sender implements Runnable {
     public void run() {
         isRunning = true;
         try {
-            takeWoken();
+            queueWokenStreams();
             for (int sent = 0; sent < ROUND_BYTES && channel.isWritable(); ) {
                 ServerStream stream =
-                        hasWindowForWaiting() ? awaitingWindow.poll() : awaitingTurn.poll();
+                        canServeAwaitingWindow()
+                                ? awaitingConnectionWindow.poll()
+                                : awaitingTurn.poll();
                 if (stream == null) {
                     break;
                 }
@@ -200,24 +208,24 @@ final class Sender implements Runnable {
         } finally {
             isRunning = false;
         }
-        if ((!awaitingTurn.isEmpty() || hasWindowForWaiting())
+        if ((!awaitingTurn.isEmpty() || canServeAwaitingWindow())
                 && channel.isWritable()
-                && becomeDue()) {
+                && markRunPending()) {
             // Unlike a plain task, a scheduled one lets the loop look at its sockets first.
             var _ = channel.eventLoop().schedule(this, 0, TimeUnit.NANOSECONDS);
         }
     }
 
-    private boolean hasWindowForWaiting() {
-        return window > 0 && !awaitingWindow.isEmpty();
+    private boolean canServeAwaitingWindow() {
+        return connectionWindow > 0 && !awaitingConnectionWindow.isEmpty();
     }
 
-    private void takeWoken() {
+    private void queueWokenStreams() {
         List<ServerStream> taken;
         synchronized (this) {
-            isDue = false;
+            isRunPending = false;
             taken = woken;
-            woken = spare;
+            woken = spareList;
         }
         for (int i = 0; i < taken.size(); i++) {
             ServerStream stream = taken.get(i);
@@ -226,7 +234,7 @@ final class Sender implements Runnable {
             }
         }
         taken.clear();
-        spare = taken;
+        spareList = taken;
     }
 
     /**
@@ -236,27 +244,32 @@ final class Sender implements Runnable {
     private int takeTurn(ServerStream stream) {
         turnsTaken++;
 
-        int allowed = Math.clamp(Math.min(window, window(stream)), 0, ServerStream.CHUNK_BYTES_MAX);
-        SendQueue.Rest rest = stream.drain(out, stream.id, allowed);
+        int allowed =
+                Math.clamp(
+                        Math.min(connectionWindow, streamWindow(stream)),
+                        0,
+                        ServerStream.CHUNK_BYTES_MAX);
+        SendQueue.Remainder remainder = stream.drain(out, stream.id, allowed);
         int sent = stream.drainedBytes;
-        // This may write the delayed answer to a bandwidth ping.
-        pings.sent(sent);
-        window -= sent;
+        // This may write a delayed acknowledgement of a ping with which the client estimates the
+        // bandwidth.
+        pings.onDataSent(sent);
+        connectionWindow -= sent;
         stream.sendCredit -= sent;
         stream.sentBytes += sent;
         sentBytes += sent;
-        if (rest == SendQueue.Rest.ENDED) {
+        if (remainder == SendQueue.Remainder.ENDED) {
             onResponseEnd.accept(stream);
-        } else if (rest == SendQueue.Rest.DATA) {
-            if (window(stream) <= 0) {
+        } else if (remainder == SendQueue.Remainder.DATA) {
+            if (streamWindow(stream) <= 0) {
                 stream.isStalled = true;
                 onStall.accept(stream);
             } else {
-                (window > 0 ? awaitingTurn : awaitingWindow).add(stream);
+                (connectionWindow > 0 ? awaitingTurn : awaitingConnectionWindow).add(stream);
             }
         }
         if (stream.hasBecomeReady && !stream.isClosed && stream.listener != null) {
-            stream.listener.ready();
+            stream.listener.onReady();
         }
         return sent;
     }

@@ -26,15 +26,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * The server's side of an HTTP/2 connection: its streams, and what each frame does to them. Only
  * the connection's event loop uses this class. {@link ConnectionHandler} connects it to Netty.
+ *
+ * <p>A stream's memory is counted in one of two places. It is <em>charged</em> if the member's
+ * memory budget counts it for the stream's call. The <em>uncharged</em> rest counts toward the
+ * {@link ConnectionMemory}.
  */
 final class ServerConnection implements Http2FrameReader.Listener {
     /** The content of the ping that follows the announcement of a shutdown. */
-    private static final long LAST_PING = 1;
+    private static final long SHUTDOWN_PING = 1;
 
-    private static final String SHUTDOWN = "graceful_stop";
+    private static final String SHUTDOWN_REASON = "graceful_stop";
 
     /** The estimated heap for the objects of a stream and its handler, without the headers. */
-    private static final int STREAM_BYTES = 2 << 10;
+    private static final int STREAM_OVERHEAD_BYTES = 2 << 10;
 
     private enum State {
         OPEN,
@@ -57,26 +61,26 @@ final class ServerConnection implements Http2FrameReader.Listener {
     final LongSupplier receivedBytes = dataBytes::get;
     private final ChannelHandlerContext ctx;
     private final int streamsMax;
-    private final Runnable onStreamsMax;
-    private final RequestHandler requests;
+    private final Runnable onStreamLimitReached;
+    private final RequestHandler requestHandler;
     private final Http2FrameReader in;
     private final Http2FrameWriter out;
     private final Sender sender;
     private final FloodGuard floodGuard;
-    private final KeepAlive keepAlive;
-    private final BandwidthPings pings;
+    private final PingPolicy keepAlive;
+    private final BandwidthPings bandwidthPings;
     private final RequestHead head = new RequestHead();
     private final StreamTable streams = new StreamTable();
     private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
     private State state = State.OPEN;
 
     /**
-     * Whether {@link #drain} has begun. That method then ends the connection, and the close of the
-     * last stream does not.
+     * Whether {@link #drain} has been called. From then on, only that method ends a draining
+     * connection, even if its last stream closes.
      */
     private boolean hasDrainBegun;
 
-    private final RecentStreams recent = new RecentStreams();
+    private final RecentStreams recentStreams = new RecentStreams();
 
     /**
      * The highest stream that was accepted. GOAWAY names it, so that the client can retry the
@@ -87,41 +91,50 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** The sum of {@link ServerStream#extraHeaderBytes} of the open streams. */
     private int extraHeaderBytes;
 
-    /** The sum of {@link ServerStream#parkedBytes} of the open streams. */
+    /**
+     * The unconsumed bytes of all open streams that no longer count against the connection's
+     * window; see {@link #parkUnconsumedBytes}.
+     */
     private int parkedBytes;
 
-    /** The sum of {@link ServerStream#heldBytes} and {@link ServerStream#unchargedBytes}. */
-    private long streamBytes;
+    /** The sum of {@link ServerStream#unconsumedBytes} and {@link ServerStream#unchargedBytes}. */
+    private long streamMemoryBytes;
 
     /** Null if the connection's memory is not limited. */
     private final @Nullable ConnectionMeter meter;
 
     /** Creates the connection's state, and sends the server's settings to the client. */
     ServerConnection(
-            ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
+            ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requestHandler) {
         Ticker clock = ((AbstractScheduledEventExecutor) ctx.executor()).ticker();
         this.ctx = ctx;
         this.streamWindowBytes =
-                settings.hasNarrowStreams()
-                        ? ReceiveWindow.NARROW_STREAM_BYTES
+                settings.hasSmallStreamWindows()
+                        ? ReceiveWindow.SMALL_STREAM_BYTES
                         : ReceiveWindow.STREAM_BYTES;
         this.streamsMax = settings.streamsMax();
-        this.onStreamsMax = settings.onStreamsMax();
-        this.requests = requests;
+        this.onStreamLimitReached = settings.onStreamsMax();
+        this.requestHandler = requestHandler;
         this.in = new Http2FrameReader(ctx.alloc(), this);
         this.out = new Http2FrameWriter(ctx);
-        this.pings = new BandwidthPings(ctx.executor(), clock, this::answerBandwidthPing);
-        this.sender = new Sender(ctx.channel(), out, pings, this::responseEnded, this::park);
+        this.bandwidthPings = new BandwidthPings(ctx.executor(), clock, this::answerBandwidthPing);
+        this.sender =
+                new Sender(
+                        ctx.channel(),
+                        out,
+                        bandwidthPings,
+                        this::responseEnded,
+                        this::parkUnconsumedBytes);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive =
-                new KeepAlive(
+                new PingPolicy(
                         settings,
                         ctx.executor(),
                         clock,
                         () -> sendPing(/* content= */ 0),
-                        this::cut);
+                        this::closeAbruptly);
         this.meter = ConnectionMeter.of(ctx.channel());
-        ConnectionMeter.include(ctx.channel(), () -> streamBytes + in.heldBytes());
+        ConnectionMeter.include(ctx.channel(), () -> streamMemoryBytes + in.heldBytes());
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
         out.windowUpdate(
                 /* streamId= */ 0,
@@ -146,27 +159,27 @@ final class ServerConnection implements Http2FrameReader.Listener {
             }
             return;
         }
-        keepAlive.heard();
+        keepAlive.onRead();
         try {
             in.read(bytes);
-            floodGuard.checkResponses();
+            floodGuard.checkControlFrameCount();
         } catch (Http2Exception e) {
             fail(e);
         }
     }
 
     /** Call this when the socket accepts more. */
-    void writable() {
-        floodGuard.forgetResponses();
-        sender.writable();
+    void onWritable() {
+        floodGuard.resetControlFrameCount();
+        sender.scheduleRunIfIdle();
     }
 
     @Override
-    public void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception {
+    public void onHeaders(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception {
         check(streamId % 2 == 1, "HEADERS on a stream that is not the client's");
-        boolean isNew = streamId > recent.newest();
+        boolean isNew = streamId > recentStreams.newestId();
         if (isNew) {
-            recent.open(streamId);
+            recentStreams.markOpened(streamId);
         }
         try {
             // The headers of a refused stream must be decoded too, because they change the HPACK
@@ -175,7 +188,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             if (isNew) {
                 open(streamId, endsStream);
             } else {
-                trailers(streamId, endsStream);
+                onTrailers(streamId, endsStream);
             }
         } catch (Http2Exception.StreamException e) {
             refuse(streamId, e.error(), FloodGuard.VIOLATION_WEIGHT);
@@ -188,50 +201,52 @@ final class ServerConnection implements Http2FrameReader.Listener {
         int extraBytes = head.extraBytes();
         if (streams.size() >= streamsMax
                 || extraHeaderBytes + extraBytes > RequestHead.EXTRA_BYTES_MAX
-                || (meter != null && meter.isCut())
+                || (meter != null && meter.isEvicted())
                 || state.compareTo(State.DRAINING) >= 0) {
-            refuse(streamId, Http2Error.REFUSED_STREAM, /* weight= */ 1);
+            refuse(streamId, Http2Error.REFUSED_STREAM, /* floodWeight= */ 1);
             return;
         }
         lastAcceptedStreamId = streamId;
         extraHeaderBytes += extraBytes;
         ServerStream stream = new ServerStream(this, streamId, extraBytes, streams.size());
         streams.add(stream);
-        setUncharged(stream, STREAM_BYTES + head.heapBytes());
+        setUnchargedBytes(stream, STREAM_OVERHEAD_BYTES + head.heapBytes());
         if (streams.size() == streamsMax) {
-            onStreamsMax.run();
+            onStreamLimitReached.run();
         }
-        StreamListener listener = requests.open(stream, head);
+        StreamListener listener = requestHandler.open(stream, head);
         stream.listener = listener;
         if (stream.isClosed) {
-            listener.closed(/* hasResponse= */ false);
+            listener.onClosed(/* isResponseSent= */ false);
         } else if (endsStream) {
             deliver(stream, Unpooled.EMPTY_BUFFER, /* endsStream= */ true);
         }
     }
 
     /**
-     * Counts only {@code bytes} for the stream's objects and headers toward the {@link
-     * ConnectionMemory}, because the memory budget charges its call for the rest. Does nothing if
-     * the connection's calls are not charged.
+     * Records that the stream's objects and headers are now charged to its call, so that only
+     * {@code unchargedBytes} still count toward the {@link ConnectionMemory}. Does nothing if the
+     * connection's calls are not charged.
      */
-    void chargedExcept(ServerStream stream, int bytes) {
+    void markChargedToCall(ServerStream stream, int unchargedBytes) {
         if ((meter == null || meter.areCallsCharged) && !stream.isClosed) {
-            setUncharged(stream, bytes);
+            setUnchargedBytes(stream, unchargedBytes);
         }
     }
 
     /** Counts a stream's unsent response toward the {@link ConnectionMemory}. */
-    void countResponse(ServerStream stream) {
+    void countUnsentResponse(ServerStream stream) {
         if (meter != null && !stream.isClosed) {
-            setUncharged(stream, Math.toIntExact(stream.unchargedBytes + stream.waitingBytes()));
+            setUnchargedBytes(
+                    stream, Math.toIntExact(stream.unchargedBytes + stream.queuedBytes()));
             // Count at once, because the rest of this read may contain a thousand more requests.
             meter.count();
         }
     }
 
-    private void setUncharged(ServerStream stream, int bytes) {
-        streamBytes += bytes - stream.unchargedBytes;
+    /** Sets how much of the stream's memory is not charged to its call. */
+    private void setUnchargedBytes(ServerStream stream, int bytes) {
+        streamMemoryBytes += bytes - stream.unchargedBytes;
         stream.unchargedBytes = bytes;
     }
 
@@ -239,15 +254,15 @@ final class ServerConnection implements Http2FrameReader.Listener {
      * Handles a HEADERS frame on a stream that is not new. It is valid only as the trailers that
      * end a request.
      */
-    private void trailers(int streamId, boolean endsStream) throws Http2Exception {
+    private void onTrailers(int streamId, boolean endsStream) throws Http2Exception {
         ServerStream stream = streams.get(streamId);
         if (stream == null) {
-            check(!recent.isSkipped(streamId), "stream numbers do not ascend");
-            if (recent.isFinished(streamId)) {
+            check(!recentStreams.isSkipped(streamId), "stream numbers do not ascend");
+            if (recentStreams.isFinished(streamId)) {
                 throw Http2Exception.connectionError(
                         Http2Error.STREAM_CLOSED, "HEADERS on a closed stream");
             }
-            useless();
+            onUselessFrame();
         } else if (stream.hasRequestEnded) {
             refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
         } else if (!endsStream) {
@@ -264,41 +279,41 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     @Override
-    public void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
+    public void onData(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
             throws Http2Exception {
         ServerStream stream = find(streamId);
-        checkWindow(window.take(windowBytes));
+        checkWindow(window.tryReceive(windowBytes));
         // Only this thread writes the counter, so it needs no atomic addition.
         dataBytes.lazySet(dataBytes.getPlain() + windowBytes);
         if (!bytes.isReadable() && !endsStream) {
-            useless();
+            onUselessFrame();
         }
         if (stream == null) {
             reopenConnectionWindow(windowBytes);
             // If neither case below applies, the client has sent this data before it learned of the
             // server's reset, and it is ignored.
-            if (recent.isSkipped(streamId)) {
+            if (recentStreams.isSkipped(streamId)) {
                 refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
-            } else if (recent.isFinished(streamId)) {
+            } else if (recentStreams.isFinished(streamId)) {
                 // This is no flood: when grpc-java cancels a call, its reset overtakes queued data.
-                refuse(streamId, Http2Error.STREAM_CLOSED, /* weight= */ 0);
+                refuse(streamId, Http2Error.STREAM_CLOSED, /* floodWeight= */ 0);
             }
             return;
         }
-        stream.heldBytes += windowBytes;
-        streamBytes += windowBytes;
+        stream.unconsumedBytes += windowBytes;
+        streamMemoryBytes += windowBytes;
         if (stream.hasRequestEnded) {
             refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
-        } else if (!stream.take(windowBytes, endsStream)) {
+        } else if (!stream.tryReceive(windowBytes, endsStream)) {
             refuse(streamId, FLOW_CONTROL_ERROR, FloodGuard.VIOLATION_WEIGHT);
         } else {
             int paddingBytes = windowBytes - bytes.readableBytes();
             if (paddingBytes > 0) {
-                consumed(stream, paddingBytes);
+                markConsumed(stream, paddingBytes);
             }
             deliver(stream, bytes, endsStream);
             if (stream.isStalled) {
-                park(stream);
+                parkUnconsumedBytes(stream);
             }
         }
     }
@@ -308,8 +323,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
      * no more requests while its client reads no responses, which may last for ever. The other
      * streams must be able to go on meanwhile.
      */
-    private void park(ServerStream stream) {
-        int bytes = stream.heldBytes - stream.parkedBytes;
+    private void parkUnconsumedBytes(ServerStream stream) {
+        int bytes = stream.unconsumedBytes - stream.parkedBytes;
         if (parkedBytes + bytes > ReceiveWindow.PARKED_BYTES_MAX) {
             reset(stream, Http2Error.ENHANCE_YOUR_CALM);
         } else {
@@ -322,7 +337,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private void deliver(ServerStream stream, ByteBuf bytes, boolean endsStream) {
         stream.hasRequestEnded = endsStream;
         if (stream.listener != null) {
-            stream.listener.data(bytes, endsStream);
+            stream.listener.onData(bytes, endsStream);
         }
         if (endsStream && stream.hasResponseEnded) {
             close(stream);
@@ -335,7 +350,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
      */
     private @Nullable ServerStream find(int streamId) throws Http2Exception {
         check(
-                streamId % 2 == 1 && streamId <= recent.newest(),
+                streamId % 2 == 1 && streamId <= recentStreams.newestId(),
                 "frame on a stream that is not open");
         return streams.get(streamId);
     }
@@ -343,28 +358,28 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /**
      * Records that the listener has consumed bytes of a request, and reopens the windows for them.
      */
-    void consumed(ServerStream stream, int bytes) {
+    void markConsumed(ServerStream stream, int bytes) {
         if (stream.isClosed) {
             return;
         }
-        stream.heldBytes -= bytes;
-        streamBytes -= bytes;
+        stream.unconsumedBytes -= bytes;
+        streamMemoryBytes -= bytes;
         if (!stream.hasRequestEnded) {
-            sendWindowUpdate(stream.id, stream.receiveWindow().free(bytes));
+            sendWindowUpdate(stream.id, stream.receiveWindow().consume(bytes));
         }
         reopenConnectionWindow(stream, bytes);
     }
 
     /** Widens a stream's receive window so that the client can send this many bytes at once. */
-    void expect(ServerStream stream, int bytes) {
+    void widenReceiveWindow(ServerStream stream, int bytes) {
         if (!stream.isClosed && !stream.hasRequestEnded) {
-            sendWindowUpdate(stream.id, stream.receiveWindow().expect(bytes));
+            sendWindowUpdate(stream.id, stream.receiveWindow().widenTo(bytes));
         }
     }
 
     /**
-     * Gives a stream's bytes back to the connection's window, except for those that {@link #park}
-     * has already given back.
+     * Gives a stream's bytes back to the connection's window, except for those that {@link
+     * #parkUnconsumedBytes} has already given back.
      */
     private void reopenConnectionWindow(ServerStream stream, int bytes) {
         int parked = Math.min(bytes, stream.parkedBytes);
@@ -374,29 +389,29 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     private void reopenConnectionWindow(int bytes) {
-        sendWindowUpdate(/* streamId= */ 0, window.free(bytes));
+        sendWindowUpdate(/* streamId= */ 0, window.consume(bytes));
     }
 
     private void sendWindowUpdate(int streamId, int bytes) {
         if (bytes > 0 && state != State.ENDED) {
-            floodGuard.countResponse(channel().isWritable());
+            floodGuard.countControlFrame(channel().isWritable());
             out.windowUpdate(streamId, bytes);
             sender.flushSoon();
         }
     }
 
     @Override
-    public void reset(int streamId) throws Http2Exception {
+    public void onReset(int streamId) throws Http2Exception {
         ServerStream stream = find(streamId);
         if (stream != null) {
-            recent.finish(streamId);
+            recentStreams.markFinished(streamId);
             close(stream);
         }
     }
 
     void reset(ServerStream stream, Http2Error reason) {
         if (!stream.isClosed) {
-            floodGuard.countResponse(channel().isWritable());
+            floodGuard.countControlFrame(channel().isWritable());
             out.reset(stream.id, reason);
             sender.flushSoon();
             close(stream);
@@ -406,60 +421,60 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /**
      * Resets a stream because of what its client has sent.
      *
-     * @param weight the number of useless frames that the {@link FloodGuard} counts for this
+     * @param floodWeight the number of useless frames that the {@link FloodGuard} counts for this
      * @throws Http2Exception if the client has exceeded that guard's limit
      */
-    private void refuse(int streamId, Http2Error reason, int weight) throws Http2Exception {
-        floodGuard.count(weight);
-        floodGuard.countResponse(channel().isWritable());
+    private void refuse(int streamId, Http2Error reason, int floodWeight) throws Http2Exception {
+        floodGuard.countUselessFrames(floodWeight);
+        floodGuard.countControlFrame(channel().isWritable());
         out.reset(streamId, reason);
         // Closes the stream if it is open, as if the client had reset it. Frames that are still on
         // their way are then ignored.
-        reset(streamId);
-        recent.excuse(streamId);
+        onReset(streamId);
+        recentStreams.markResetByServer(streamId);
     }
 
     @Override
-    public void settings(boolean shrinksTable, int initialWindow) throws Http2Exception {
+    public void onSettings(boolean shrinksTable, int initialWindow) throws Http2Exception {
         // Every SETTINGS frame counts toward the flood limit, because a client needs only a few.
-        useless();
-        floodGuard.countResponse(channel().isWritable());
+        onUselessFrame();
+        floodGuard.countControlFrame(channel().isWritable());
         if (shrinksTable) {
-            out.giveUpTable();
+            out.stopUsingHpackTable();
         }
         if (initialWindow >= 0) {
             checkWindow(sender.setInitialWindow(initialWindow, streams));
         }
-        out.settingsResponse();
+        out.settingsAck();
     }
 
     @Override
-    public void ping(boolean isResponse, long content) throws Http2Exception {
-        if (!isResponse) {
-            keepAlive.pinged(!streams.isEmpty(), sender.turnsTaken());
-            floodGuard.countResponse(channel().isWritable());
-            if (!pings.take(content)) {
-                out.ping(/* isResponse= */ true, content);
+    public void onPing(boolean isAck, long content) throws Http2Exception {
+        if (!isAck) {
+            keepAlive.onPing(!streams.isEmpty(), sender.turnsTaken());
+            floodGuard.countControlFrame(channel().isWritable());
+            if (!bandwidthPings.tryHandle(content)) {
+                out.ping(/* isAck= */ true, content);
             }
-        } else if (content == LAST_PING && state == State.WARNED) {
+        } else if (content == SHUTDOWN_PING && state == State.WARNED) {
             refuseFurtherStreams();
             closeIfDrained();
         }
     }
 
     private void answerBandwidthPing() {
-        out.ping(/* isResponse= */ true, BandwidthPings.CONTENT);
+        out.ping(/* isAck= */ true, BandwidthPings.PAYLOAD);
         // Flushes the answer. If the sender is running, it flushes at the end of its run.
-        sender.writable();
+        sender.scheduleRunIfIdle();
     }
 
     private void sendPing(long content) {
-        out.ping(/* isResponse= */ false, content);
+        out.ping(/* isAck= */ false, content);
         sender.flushSoon();
     }
 
     @Override
-    public void windowUpdate(int streamId, int increment) throws Http2Exception {
+    public void onWindowUpdate(int streamId, int increment) throws Http2Exception {
         if (streamId == 0) {
             check(increment > 0, "WINDOW_UPDATE of zero");
             checkWindow(sender.openWindow(increment));
@@ -474,8 +489,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     @Override
-    public void useless() throws Http2Exception {
-        floodGuard.count(/* weight= */ 1);
+    public void onUselessFrame() throws Http2Exception {
+        floodGuard.countUselessFrames(/* weight= */ 1);
     }
 
     private void responseEnded(ServerStream stream) {
@@ -493,15 +508,15 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
         stream.isClosed = true;
         if (stream.hasRequestEnded && stream.hasResponseEnded) {
-            recent.finish(stream.id);
+            recentStreams.markFinished(stream.id);
         }
         streams.remove(stream);
         extraHeaderBytes -= stream.extraHeaderBytes;
-        streamBytes -= stream.heldBytes + stream.unchargedBytes;
+        streamMemoryBytes -= stream.unconsumedBytes + stream.unchargedBytes;
         sender.forget(stream);
-        reopenConnectionWindow(stream, stream.heldBytes);
+        reopenConnectionWindow(stream, stream.unconsumedBytes);
         if (stream.listener != null) {
-            stream.listener.closed(stream.hasResponseEnded);
+            stream.listener.onClosed(stream.hasResponseEnded);
         }
         closeIfDrained();
     }
@@ -515,29 +530,30 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (state == State.OPEN) {
             state = State.WARNED;
             // The highest possible stream number means that no request is refused yet.
-            out.goAway(Integer.MAX_VALUE, NO_ERROR, SHUTDOWN);
-            sendPing(LAST_PING);
+            out.goAway(Integer.MAX_VALUE, NO_ERROR, SHUTDOWN_REASON);
+            sendPing(SHUTDOWN_PING);
         }
     }
 
     private void refuseFurtherStreams() {
         state = State.DRAINING;
-        out.goAway(lastAcceptedStreamId, NO_ERROR, SHUTDOWN);
+        out.goAway(lastAcceptedStreamId, NO_ERROR, SHUTDOWN_REASON);
     }
 
     /**
      * Takes the next step toward the connection's end, for {@link ConnectionHandler#drain}. Returns
      * whether it has ended.
      */
-    boolean drain(boolean isLate) {
+    boolean drain(boolean isGraceOver) {
         if (!hasDrainBegun) {
             hasDrainBegun = true;
-            listeners().forEach(StreamListener::draining);
+            listeners().forEach(StreamListener::onDraining);
             shutDown();
-        } else if (state == State.WARNED && isLate) {
+        } else if (state == State.WARNED && isGraceOver) {
             refuseFurtherStreams();
             sender.flushSoon();
-        } else if (state == State.DRAINING && listeners().noneMatch(one -> one.isAwaited(isLate))) {
+        } else if (state == State.DRAINING
+                && listeners().noneMatch(one -> one.delaysDrain(isGraceOver))) {
             sender.run();
             end();
             var _ = ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(_ -> endOutput());
@@ -573,9 +589,12 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (reason.equals(FloodGuard.TOO_MANY_FRAMES)) {
             var _ =
                     ctx.executor()
-                            .schedule(this::cut, FloodGuard.PERIOD_NANOS, TimeUnit.NANOSECONDS);
+                            .schedule(
+                                    this::closeAbruptly,
+                                    FloodGuard.PERIOD_NANOS,
+                                    TimeUnit.NANOSECONDS);
         } else {
-            cut();
+            closeAbruptly();
         }
     }
 
@@ -585,9 +604,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     /** Closes all streams and the socket at once. */
-    private void cut() {
+    private void closeAbruptly() {
         end();
-        var _ = ConnectionHandler.cut(channel());
+        var _ = ConnectionHandler.closeAbruptly(channel());
     }
 
     /** Closes all streams without telling the client, and releases all memory. */
@@ -595,7 +614,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         state = State.ENDED;
         streams.all().forEach(this::close);
         keepAlive.stop();
-        pings.stop();
+        bandwidthPings.cancelTimer();
         in.release();
         out.flush();
     }

@@ -23,7 +23,8 @@ public final class ServerStream extends SendQueue {
      * The most data in a chunk, which is a buffer from {@link #newChunk}. With its frame's header,
      * such a chunk exactly fills a TLS record.
      */
-    public static final int CHUNK_BYTES_MAX = Http2FrameWriter.RECORD_BYTES - FRAME_HEADER_LENGTH;
+    public static final int CHUNK_BYTES_MAX =
+            Http2FrameWriter.TLS_RECORD_BYTES - FRAME_HEADER_LENGTH;
 
     /** Writes an item into an array. */
     @FunctionalInterface
@@ -48,18 +49,18 @@ public final class ServerStream extends SendQueue {
     private @Nullable ReceiveWindow receiveWindow;
 
     /** Bytes of the body that the listener has received but not consumed. */
-    int heldBytes;
+    int unconsumedBytes;
 
     /**
-     * The part of {@link #heldBytes} that no longer counts against the connection's window, because
-     * the client does not read this stream's response.
+     * The part of {@link #unconsumedBytes} that no longer counts against the connection's window,
+     * because the client does not read this stream's response.
      */
     int parkedBytes;
 
     /**
-     * The memory that counts toward the {@link ConnectionMemory} in addition to {@link #heldBytes}.
-     * At first, that is the stream's objects and headers. {@link #chargedExcept} and {@link
-     * #countResponse} change it.
+     * The stream's memory for which no call is charged, apart from {@link #unconsumedBytes}. Both
+     * count toward the {@link ConnectionMemory}. At first, this is the size of the stream's objects
+     * and headers. {@link #markChargedToCall} and {@link #countUnsentResponse} change it.
      */
     int unchargedBytes;
 
@@ -83,7 +84,7 @@ public final class ServerStream extends SendQueue {
     boolean readsAfterResponse;
 
     /** The next stream in the same bucket of the {@link StreamTable}. */
-    @Nullable ServerStream sameBucket;
+    @Nullable ServerStream nextInBucket;
 
     // The stream's place in a StreamList.
     @Nullable StreamList list;
@@ -108,10 +109,10 @@ public final class ServerStream extends SendQueue {
      * Subtracts received bytes from the stream's receive window. Returns false if the client has
      * sent more than the window allowed.
      */
-    boolean take(int bytes, boolean isLast) {
+    boolean tryReceive(int bytes, boolean isLast) {
         // A request that ends with its first DATA frame needs no window, because every window
         // starts larger than a frame.
-        return (isLast && receiveWindow == null) || receiveWindow().take(bytes);
+        return (isLast && receiveWindow == null) || receiveWindow().tryReceive(bytes);
     }
 
     public int id() {
@@ -182,7 +183,7 @@ public final class ServerStream extends SendQueue {
 
     /** Sends what has been written, as soon as the client accepts it. */
     public void flush() {
-        if (announce()) {
+        if (markLoopNotified()) {
             connection.sender().wake(this);
         }
     }
@@ -199,25 +200,25 @@ public final class ServerStream extends SendQueue {
      * Reports that the listener has consumed this many bytes of the request, so that the client may
      * send as many more. Only on the event loop.
      */
-    public void consumed(int bytes) {
-        connection.consumed(this, bytes);
+    public void markConsumed(int bytes) {
+        connection.markConsumed(this, bytes);
     }
 
     /**
      * Stops the client from sending more on this stream than its window allows now, until {@link
-     * #expect}. Consumed bytes still reopen the connection's window, for the other streams. Only on
-     * the event loop.
+     * #widenReceiveWindow}. Consumed bytes still reopen the connection's window, for the other
+     * streams. Only on the event loop.
      */
-    public void holdRequest() {
-        receiveWindow().hold();
+    public void pauseWindowUpdates() {
+        receiveWindow().pause();
     }
 
     /**
      * Widens the stream's receive window so that the client can send this many bytes without
-     * waiting. This ends {@link #holdRequest}. Only on the event loop.
+     * waiting. This ends {@link #pauseWindowUpdates}. Only on the event loop.
      */
-    public void expect(int bytes) {
-        connection.expect(this, bytes);
+    public void widenReceiveWindow(int bytes) {
+        connection.widenReceiveWindow(this, bytes);
     }
 
     /**
@@ -225,10 +226,10 @@ public final class ServerStream extends SendQueue {
      * {@link ConnectionMemory} need not count them. It still counts the request's unconsumed bytes.
      * This does nothing on a connection whose calls are not charged. Only on the event loop.
      *
-     * @param bytes further memory that the call's charge does not cover
+     * @param unchargedBytes further memory that the call's charge does not cover
      */
-    public void chargedExcept(int bytes) {
-        connection.chargedExcept(this, bytes);
+    public void markChargedToCall(int unchargedBytes) {
+        connection.markChargedToCall(this, unchargedBytes);
     }
 
     /**
@@ -236,25 +237,25 @@ public final class ServerStream extends SendQueue {
      * closes. Call this after writing a complete response for which the memory budget charges no
      * call. Only on the event loop.
      */
-    public void countResponse() {
-        connection.countResponse(this);
+    public void countUnsentResponse() {
+        connection.countUnsentResponse(this);
     }
 
     /**
      * Returns a counter of the body bytes that have arrived on this stream's connection. Any thread
      * may read it.
      */
-    public LongSupplier connectionBytes() {
+    public LongSupplier connectionReceivedBytes() {
         return connection.receivedBytes;
     }
 
     /**
-     * A counter that grows while the client reads, for detecting a client that has stopped. While
-     * this stream's window is closed, it is the data sent on this stream. Otherwise the stream may
-     * only be waiting for its turn, and it is the data sent on the whole connection. Only on the
-     * event loop.
+     * Returns a counter that grows while the client reads, for detecting a client that has stopped.
+     * While this stream's window is closed, it counts the data sent on this stream. Otherwise, it
+     * counts the data sent on the whole connection, because the stream may just be waiting for its
+     * turn. Only on the event loop.
      */
-    public long takenBytes() {
+    public long sendProgressBytes() {
         return isStalled ? sentBytes : connection.sender().sentBytes();
     }
 

@@ -3,8 +3,8 @@ package dev.plinth.server.http2;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A queue of streams that allocates nothing, and from which a stream can leave in constant time. A
- * stream is in at most one list.
+ * A queue of streams, linked through fields of the streams. It allocates nothing, and removes any
+ * stream in constant time. A stream is in at most one list.
  */
 final class StreamList {
     private @Nullable ServerStream first;

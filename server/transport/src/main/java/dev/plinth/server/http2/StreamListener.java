@@ -7,34 +7,34 @@ import io.netty.util.AsciiString;
 public interface StreamListener {
     /**
      * Receives a part of the request's body. The client may send more once {@link
-     * ServerStream#consumed} has been called for these bytes.
+     * ServerStream#markConsumed} has been called for these bytes.
      *
      * @param bytes may be empty; valid only until this method returns, unless the listener retains
      *     a slice
      * @param isLast whether the request ends here
      */
-    void data(ByteBuf bytes, boolean isLast);
+    void onData(ByteBuf bytes, boolean isLast);
 
     /** {@link ServerStream#isReady} has become true again. */
-    void ready();
+    void onReady();
 
     /**
      * Reports that the stream has closed. It is called once, and no other call follows.
      *
-     * @param hasResponse whether the whole response has been passed to the socket
+     * @param isResponseSent whether the whole response has been passed to the socket
      */
-    void closed(boolean hasResponse);
+    void onClosed(boolean isResponseSent);
 
     /** The connection will end soon, and the client will continue on another one. */
-    default void draining() {}
+    default void onDraining() {}
 
     /**
      * Whether a connection that is being drained should wait for this stream to end. The default is
      * to wait. Listeners of streams that may never end, such as watches, override this.
      *
-     * @param isLate whether the drain has lasted so long that a quick call would have ended
+     * @param isGraceOver whether the drain has lasted so long that a quick call would have ended
      */
-    default boolean isAwaited(boolean isLate) {
+    default boolean delaysDrain(boolean isGraceOver) {
         return true;
     }
 
@@ -67,18 +67,18 @@ public interface StreamListener {
     private static StreamListener discarding(ServerStream stream, Runnable atEnd) {
         return new StreamListener() {
             @Override
-            public void data(ByteBuf bytes, boolean isLast) {
-                stream.consumed(bytes.readableBytes());
+            public void onData(ByteBuf bytes, boolean isLast) {
+                stream.markConsumed(bytes.readableBytes());
                 if (isLast) {
                     atEnd.run();
                 }
             }
 
             @Override
-            public void ready() {}
+            public void onReady() {}
 
             @Override
-            public void closed(boolean hasResponse) {}
+            public void onClosed(boolean isResponseSent) {}
         };
     }
 }

@@ -9,16 +9,16 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A hash table of the open streams of a connection, by their numbers. The streams themselves are
- * the links, so adding a stream allocates no entry. Only the connection's event loop uses this
- * class.
+ * A hash table of the open streams of a connection, by their IDs. Each bucket is chained through a
+ * field of the streams, so adding a stream allocates no entry. Only the connection's event loop
+ * uses this class.
  */
 final class StreamTable {
     /**
-     * The random multiplier of the hash function. Clients choose the stream numbers, so they must
-     * not know which numbers share a bucket.
+     * The random multiplier of the hash function. Clients choose the stream IDs, so they must not
+     * know which IDs share a bucket.
      */
-    private final int scatter = ThreadLocalRandom.current().nextInt() | 1;
+    private final int hashMultiplier = ThreadLocalRandom.current().nextInt() | 1;
 
     private @Nullable ServerStream[] buckets = new ServerStream[8];
     private int size;
@@ -32,15 +32,15 @@ final class StreamTable {
     }
 
     private int bucketOf(int id) {
-        // The table has a power of two of buckets. The shift keeps as many top bits as an index
+        // The number of buckets is a power of two. The shift keeps as many top bits as an index
         // needs.
-        return (id * scatter) >>> Integer.numberOfLeadingZeros(buckets.length - 1);
+        return (id * hashMultiplier) >>> Integer.numberOfLeadingZeros(buckets.length - 1);
     }
 
     @Nullable ServerStream get(int id) {
         ServerStream stream = buckets[bucketOf(id)];
         while (stream != null && stream.id != id) {
-            stream = stream.sameBucket;
+            stream = stream.nextInBucket;
         }
         return stream;
     }
@@ -57,7 +57,7 @@ final class StreamTable {
 
     private void link(ServerStream stream) {
         int bucket = bucketOf(stream.id);
-        stream.sameBucket = buckets[bucket];
+        stream.nextInBucket = buckets[bucket];
         buckets[bucket] = stream;
     }
 
@@ -67,15 +67,15 @@ final class StreamTable {
         ServerStream before = null;
         for (ServerStream at = buckets[bucket];
                 requireNonNull(at).id != stream.id;
-                at = at.sameBucket) {
+                at = at.nextInBucket) {
             before = at;
         }
         if (before == null) {
-            buckets[bucket] = stream.sameBucket;
+            buckets[bucket] = stream.nextInBucket;
         } else {
-            before.sameBucket = stream.sameBucket;
+            before.nextInBucket = stream.nextInBucket;
         }
-        stream.sameBucket = null;
+        stream.nextInBucket = null;
         size--;
     }
 
@@ -83,7 +83,7 @@ final class StreamTable {
     List<ServerStream> all() {
         List<ServerStream> all = new ArrayList<>(size);
         for (ServerStream first : buckets) {
-            for (ServerStream stream = first; stream != null; stream = stream.sameBucket) {
+            for (ServerStream stream = first; stream != null; stream = stream.nextInBucket) {
                 all.add(stream);
             }
         }

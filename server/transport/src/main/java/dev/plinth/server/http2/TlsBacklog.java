@@ -31,7 +31,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
     private static final int HELLO_BYTES_MAX = 64 << 10;
 
     /** How many of the connection's first bytes {@link #readHelloLength} has seen. */
-    private int startBytes;
+    private int initialBytesSeen;
 
     /**
      * The declared length of the ClientHello; 0 after the handshake. The server allocates a buffer
@@ -41,8 +41,8 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
 
     // How many bytes of the unfinished record have arrived, and the payload length from its header.
     // Both are 0 between records.
-    private int recordBytes;
-    private int recordLength;
+    private int recordBytesReceived;
+    private int recordPayloadLength;
 
     /**
      * The size of the complete records that have arrived since TLS last passed on decrypted data.
@@ -59,7 +59,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
      * Returns a handler that resets the estimate whenever TLS passes on decrypted data. Add it
      * behind the TLS handlers when the handshake is done.
      */
-    ChannelHandler behindTls() {
+    ChannelHandler newResetHandler() {
         return new ChannelInboundHandlerAdapter() {
             @Override
             public void handlerAdded(ChannelHandlerContext ctx) {
@@ -77,22 +77,22 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
 
     /**
      * Returns the estimated memory of the TLS handlers. Complete records count twice, because TLS
-     * keeps the parts of a handshake message both as records and joined.
+     * keeps a handshake message twice: as separate records, and reassembled.
      */
     long heldBytes() {
         return Math.min(helloBytes, HELLO_BYTES_MAX)
                 + 2 * undeliveredBytes
-                + (recordBytes == 0 ? 0 : recordBytes + readBufferBytes);
+                + (recordBytesReceived == 0 ? 0 : recordBytesReceived + readBufferBytes);
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         if (message instanceof ByteBuf in && in.isReadable()) {
-            if (startBytes == 0 && in.getByte(in.readerIndex()) != HANDSHAKE) {
+            if (initialBytesSeen == 0 && in.getByte(in.readerIndex()) != HANDSHAKE) {
                 ConnectionMemory.removeHandler(ctx.channel(), this);
             } else {
                 readHelloLength(in);
-                followRecords(in);
+                trackRecordBoundaries(in);
             }
         }
         ctx.fireChannelRead(message);
@@ -100,31 +100,35 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
 
     private void readHelloLength(ByteBuf in) {
         for (int at = in.readerIndex();
-                startBytes < HELLO_LENGTH_END && at < in.writerIndex();
+                initialBytesSeen < HELLO_LENGTH_END && at < in.writerIndex();
                 at++) {
-            if (startBytes++ >= HELLO_LENGTH_AT) {
+            if (initialBytesSeen++ >= HELLO_LENGTH_AT) {
                 helloBytes = helloBytes << Byte.SIZE | in.getUnsignedByte(at);
             }
         }
     }
 
-    private void followRecords(ByteBuf in) {
+    private void trackRecordBoundaries(ByteBuf in) {
         readBufferBytes = in.capacity();
         for (int at = in.readerIndex(); at < in.writerIndex(); ) {
             int step = 1;
-            if (recordBytes < HEADER_BYTES) {
+            if (recordBytesReceived < HEADER_BYTES) {
                 // The mask keeps the latest two bytes. At the end of the header, these are the
                 // length.
-                recordLength = (recordLength << Byte.SIZE | in.getUnsignedByte(at)) & 0xFFFF;
+                recordPayloadLength =
+                        (recordPayloadLength << Byte.SIZE | in.getUnsignedByte(at)) & 0xFFFF;
             } else {
-                step = Math.min(HEADER_BYTES + recordLength - recordBytes, in.writerIndex() - at);
+                step =
+                        Math.min(
+                                HEADER_BYTES + recordPayloadLength - recordBytesReceived,
+                                in.writerIndex() - at);
             }
             at += step;
-            recordBytes += step;
-            if (recordBytes == HEADER_BYTES + recordLength) {
-                undeliveredBytes += recordBytes;
-                recordBytes = 0;
-                recordLength = 0;
+            recordBytesReceived += step;
+            if (recordBytesReceived == HEADER_BYTES + recordPayloadLength) {
+                undeliveredBytes += recordBytesReceived;
+                recordBytesReceived = 0;
+                recordPayloadLength = 0;
             }
         }
     }

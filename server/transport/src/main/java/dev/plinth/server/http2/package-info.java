@@ -8,8 +8,9 @@
  * connection's event loop then frames the responses of all streams into one buffer, and sends it
  * with one system call.
  *
- * <p>Netty decodes the headers. The rest is our own, because Netty's general codec takes more
- * processor time for a put than the store does, and a new process needs seconds to compile it.
+ * <p>Netty decodes the headers. The rest is our own code, because Netty's general codec takes more
+ * processor time for a put than the store does, and the JIT compiler needs seconds for that codec
+ * after each start.
  */
 @NullMarked
 package dev.plinth.server.http2;

@@ -23,10 +23,10 @@ public abstract class Call {
     }
 
     /** Whether there is memory for a request that has announced its length. */
-    public enum Memory {
+    public enum MemoryState {
         /**
          * The request waits for memory. The client must not send more of it until {@link
-         * Call#memoryChanged}.
+         * Call#setMemoryState}.
          */
         AWAITED,
         /**
@@ -57,43 +57,43 @@ public abstract class Call {
          *     whether the client is still sending; null if the call needs nothing more from its
          *     client to go on
          */
-        default Memory announced(int length, @Nullable LongSupplier connectionBytes) {
-            return Memory.UNRESERVED;
+        default MemoryState onLengthAnnounced(int length, @Nullable LongSupplier connectionBytes) {
+            return MemoryState.UNRESERVED;
         }
 
         /** More of the announced request has arrived. */
-        default void arrived(int bytes) {}
+        default void onBytesArrived(int bytes) {}
 
         /** Allocates the array for a request, with room for it at {@link #offsetFor}. */
-        default byte[] arrayFor(int length) {
+        default byte[] allocateArray(int length) {
             return new byte[length];
         }
 
-        /** Where a request of this length must begin in the array from {@link #arrayFor}. */
+        /** Where a request of this length must begin in the array from {@link #allocateArray}. */
         default int offsetFor(int length) {
             return 0;
         }
 
         /**
-         * Receives a complete request, in the array from {@link #arrayFor}. The listener may keep
-         * the array.
+         * Receives a complete request, in the array from {@link #allocateArray}. The listener may
+         * keep the array.
          */
-        void message(byte[] array, int offset, int length);
+        void onMessage(byte[] array, int offset, int length);
 
         /** The client has sent its last request. */
-        default void halfClosed() {}
+        default void onHalfClose() {}
 
         /** {@link Call#isReady} may have become true. */
-        default void ready() {}
+        default void onReady() {}
 
         /** The call's connection will end soon, and the client will continue on another one. */
-        default void draining() {}
+        default void onDraining() {}
 
         /**
          * Reports that the call is over, for whatever reason. It is called once, and no other event
          * follows.
          */
-        default void ended() {}
+        default void onEnded() {}
     }
 
     private final MethodDescriptor<?, ?> method;
@@ -126,7 +126,7 @@ public abstract class Call {
     public abstract Executor loop();
 
     /** Queues a short task on the {@link #loop}. The task is dropped if the loop has stopped. */
-    public final void later(Runnable task) {
+    public final void runLater(Runnable task) {
         try {
             loop().execute(task);
         } catch (RejectedExecutionException _) {
@@ -137,8 +137,11 @@ public abstract class Call {
     /** Allows this many more request messages to reach the listener. It gets none without this. */
     public abstract void request(int messages);
 
-    /** Changes what {@link Listener#announced} has returned for the request that is arriving. */
-    public void memoryChanged(Memory memory) {}
+    /**
+     * Changes what {@link Listener#onLengthAnnounced} has returned for the request that is
+     * arriving.
+     */
+    public void setMemoryState(MemoryState memory) {}
 
     /**
      * Sends the response's headers, which tell the client that the call is accepted. The first
@@ -161,9 +164,7 @@ public abstract class Call {
     /** Ends the call, after the messages so far. */
     public abstract void close(Status status);
 
-    /**
-     * Whether so little of the earlier messages is still unsent that the service should send more.
-     */
+    /** Whether the service should send more messages, because little is still unsent. */
     public abstract boolean isReady();
 
     /**
@@ -176,17 +177,17 @@ public abstract class Call {
     }
 
     /**
-     * A counter that changes by about as many bytes as the client reads of the responses, for
-     * detecting a client that has stopped reading. While the call only waits for its turn on a busy
-     * connection, it includes the responses of other calls. The default, for calls that do not
-     * count, is always 0. Call this only on the {@link #loop}.
+     * Returns a counter that grows by about the number of response bytes that the client reads. It
+     * serves to detect a client that has stopped reading. While the call only waits for its turn on
+     * a busy connection, the counter includes the responses of other calls. The default is always
+     * 0. Call this only on the {@link #loop}.
      */
-    public long takenBytes() {
+    public long sendProgressBytes() {
         return 0;
     }
 
     /**
-     * Ends the call without waiting for its client, and drops the messages that it has not taken.
+     * Ends the call without waiting for its client, and drops the messages that are not sent yet.
      * Call this only on the {@link #loop}. Unlike the other methods, this may call the listener.
      * The default only closes the call; a gRPC call overrides it to reset its stream.
      *

@@ -16,19 +16,20 @@ final class CallHeaders {
     static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
 
     /** The headers of a response that is not compressed. */
-    static final HeaderBlock PLAIN_HEADERS =
-            HeaderBlock.headers(200).buildWithFrequent("content-type", CONTENT_TYPE);
+    static final HeaderBlock UNCOMPRESSED_HEADERS =
+            HeaderBlock.headers(200).buildWithIndexedHeader("content-type", CONTENT_TYPE);
 
     /** The trailers of a successful call. */
-    static final HeaderBlock PLAIN_SUCCESS =
-            HeaderBlock.trailers().buildWithFrequent("grpc-status", "0");
+    static final HeaderBlock OK_TRAILERS =
+            HeaderBlock.trailers().buildWithIndexedHeader("grpc-status", "0");
 
     private static final AsciiString BINARY_SUFFIX = AsciiString.cached("-bin");
     private static final int TIMEOUT_DIGITS_MAX = 8;
 
     /**
-     * The most values in one binary header, where a proxy has joined them with commas. Without a
-     * limit, each comma that a client sends would take some twenty bytes of the heap.
+     * The maximum number of values in one binary header. A proxy may join several values with
+     * commas. Without a limit, each comma that a client sends would take some twenty bytes of the
+     * heap.
      */
     static final int JOINED_VALUES_MAX = 8;
 
@@ -92,12 +93,14 @@ final class CallHeaders {
     }
 
     static HeaderBlock headers(boolean isGzip) {
-        return isGzip ? startHeaders(200).add("grpc-encoding", "gzip").build() : PLAIN_HEADERS;
+        return isGzip
+                ? startHeaders(200).add("grpc-encoding", "gzip").build()
+                : UNCOMPRESSED_HEADERS;
     }
 
     /** The trailers that end a response whose headers have been sent. */
     static HeaderBlock trailers(Status status) {
-        return status.isOk() ? PLAIN_SUCCESS : withStatus(HeaderBlock.trailers(), status).build();
+        return status.isOk() ? OK_TRAILERS : withStatus(HeaderBlock.trailers(), status).build();
     }
 
     /** The single header block of a response without messages, which gRPC calls "Trailers-Only". */

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Ends the calls of a connection at their deadlines, with one timer for all of them. When the timer
- * fires, it scans all calls. It is not moved when a call ends, so if all calls have the same
- * timeout, it is set only about once in that time. Only the connection's event loop uses this
- * class.
+ * fires, it scans all calls. The end of a call does not move the timer. So if all calls have a
+ * timeout of five seconds, the timer is set only about once in five seconds. Only the connection's
+ * event loop uses this class.
  */
 final class Deadlines implements Runnable {
     /**
@@ -27,7 +27,7 @@ final class Deadlines implements Runnable {
 
     /**
      * The calls with a deadline, in no order. Each stores its index in {@link
-     * GrpcCall#deadlinePlace}.
+     * GrpcCall#deadlineIndex}.
      */
     private final List<GrpcCall> calls = new ArrayList<>();
 
@@ -52,7 +52,7 @@ final class Deadlines implements Runnable {
     }
 
     void add(GrpcCall call) {
-        call.deadlinePlace = calls.size();
+        call.deadlineIndex = calls.size();
         calls.add(call);
         scheduleScan(call.deadlineNanos);
     }
@@ -60,9 +60,9 @@ final class Deadlines implements Runnable {
     void remove(GrpcCall call) {
         // Moves the last call into the place of the removed one, unless they are the same call.
         GrpcCall last = calls.removeLast();
-        if (call.deadlinePlace < calls.size()) {
-            last.deadlinePlace = call.deadlinePlace;
-            calls.set(call.deadlinePlace, last);
+        if (call.deadlineIndex < calls.size()) {
+            last.deadlineIndex = call.deadlineIndex;
+            calls.set(call.deadlineIndex, last);
         }
     }
 
@@ -94,18 +94,18 @@ final class Deadlines implements Runnable {
         timer = null;
         long now = nowNanos();
         pauseEndNanos = now + PAUSE_NANOS_PER_CALL * calls.size();
-        long next = Long.MAX_VALUE;
-        List<GrpcCall> late = new ArrayList<>();
+        long nextDeadlineNanos = Long.MAX_VALUE;
+        List<GrpcCall> expired = new ArrayList<>();
         for (GrpcCall call : calls) {
             if (call.deadlineNanos <= now) {
-                late.add(call);
+                expired.add(call);
             } else {
-                next = Math.min(next, call.deadlineNanos);
+                nextDeadlineNanos = Math.min(nextDeadlineNanos, call.deadlineNanos);
             }
         }
-        if (next != Long.MAX_VALUE) {
-            scheduleScan(next);
+        if (nextDeadlineNanos != Long.MAX_VALUE) {
+            scheduleScan(nextDeadlineNanos);
         }
-        late.forEach(GrpcCall::expire);
+        expired.forEach(GrpcCall::expire);
     }
 }

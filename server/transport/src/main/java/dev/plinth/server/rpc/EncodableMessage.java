@@ -25,7 +25,7 @@ public interface EncodableMessage {
      * change; otherwise null. When {@link #writeTo(OutputStream)} writes that array, the transport
      * queues it without copying it.
      */
-    default byte @Nullable [] sharedEnd() {
+    default byte @Nullable [] sharedTail() {
         return null;
     }
 

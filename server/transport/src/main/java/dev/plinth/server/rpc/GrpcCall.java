@@ -22,17 +22,17 @@ final class GrpcCall extends IncomingCall {
     private @Nullable Deadlines deadlines;
     long deadlineNanos;
 
-    /** This call's index in the list of {@link Deadlines}, which maintains it. */
-    int deadlinePlace;
+    /** This call's index in the list of {@link Deadlines}. Only that class updates it. */
+    int deadlineIndex;
 
     // Whether the response's headers and a message have been written, and whether a long message is
     // being written now. Guarded by this object's lock.
     private boolean hasHeaders;
     private boolean hasMessage;
-    private boolean isWithinMessage;
+    private boolean isWritingLongMessage;
 
     /** How the call has ended; null while it goes on. Written with the lock held. */
-    private volatile @Nullable Status end;
+    private volatile @Nullable Status finalStatus;
 
     private volatile boolean isCancelled;
 
@@ -54,7 +54,7 @@ final class GrpcCall extends IncomingCall {
 
     /** Ends the call because its deadline has passed. */
     void expire() {
-        var _ = cancel(Status.DEADLINE_EXCEEDED);
+        var _ = markCancelled(Status.DEADLINE_EXCEEDED);
         stream.reset(Http2Error.CANCEL);
     }
 
@@ -66,11 +66,11 @@ final class GrpcCall extends IncomingCall {
     /**
      * Marks the call as cancelled, without sending anything. Returns false if it has ended before.
      */
-    private synchronized boolean cancel(Status status) {
-        if (end != null) {
+    private synchronized boolean markCancelled(Status status) {
+        if (finalStatus != null) {
             return false;
         }
-        end = status;
+        finalStatus = status;
         isCancelled = true;
         return true;
     }
@@ -78,15 +78,15 @@ final class GrpcCall extends IncomingCall {
     @Override
     void abort(Status status) {
         synchronized (this) {
-            if (!cancel(status)) {
+            if (!markCancelled(status)) {
                 return;
             }
-            if (isWithinMessage) {
+            if (isWritingLongMessage) {
                 // Trailers would not explain why the rest of the message is missing.
-                later(() -> stream.reset(Http2Error.INTERNAL_ERROR));
+                runLater(() -> stream.reset(Http2Error.INTERNAL_ERROR));
                 return;
             }
-            writeEnd(status);
+            writeTrailers(status);
         }
         stream.flush();
     }
@@ -100,7 +100,7 @@ final class GrpcCall extends IncomingCall {
     }
 
     private void writeHeaders() {
-        if (end == null && !hasHeaders) {
+        if (finalStatus == null && !hasHeaders) {
             hasHeaders = true;
             stream.writeHeaders(CallHeaders.headers(isGzip), /* isLast= */ false);
         }
@@ -130,21 +130,21 @@ final class GrpcCall extends IncomingCall {
         try {
             bytes = MessageWriter.encode(message);
         } catch (RuntimeException | Error fault) {
-            cannotSend(fault);
+            abortForSendFault(fault);
             return;
         } finally {
             message.release();
         }
         HeaderBlock unsentHeaders;
         synchronized (this) {
-            if (end != null) {
+            if (finalStatus != null) {
                 return;
             }
-            end = Status.OK;
-            unsentHeaders = hasHeaders ? null : CallHeaders.PLAIN_HEADERS;
+            finalStatus = Status.OK;
+            unsentHeaders = hasHeaders ? null : CallHeaders.UNCOMPRESSED_HEADERS;
         }
-        meter.sent(message.size());
-        stream.finish(unsentHeaders, bytes, CallHeaders.PLAIN_SUCCESS);
+        meter.onResponseSent(message.size());
+        stream.finish(unsentHeaders, bytes, CallHeaders.OK_TRAILERS);
     }
 
     @Override
@@ -152,13 +152,13 @@ final class GrpcCall extends IncomingCall {
         try {
             send(message);
         } catch (IOException | RuntimeException | Error fault) {
-            cannotSend(fault);
+            abortForSendFault(fault);
         } finally {
             message.release();
         }
     }
 
-    private void cannotSend(Throwable fault) {
+    private void abortForSendFault(Throwable fault) {
         if (!isCancelled) {
             LOG.log(
                     Level.WARNING,
@@ -168,18 +168,19 @@ final class GrpcCall extends IncomingCall {
         }
     }
 
-    private void send(EncodableMessage plain) throws IOException {
-        int size = plain.size();
-        boolean compresses = isGzip && size > 0 && size <= GzippedMessage.BYTES_MAX && end == null;
-        EncodableMessage message = compresses ? new GzippedMessage(plain) : plain;
+    private void send(EncodableMessage uncompressed) throws IOException {
+        int size = uncompressed.size();
+        boolean compresses =
+                isGzip && size > 0 && size <= GzippedMessage.BYTES_MAX && finalStatus == null;
+        EncodableMessage message = compresses ? new GzippedMessage(uncompressed) : uncompressed;
         boolean isLong = message.size() >= MessageWriter.LONG_BYTES_MIN;
         synchronized (this) {
-            if (end != null) {
+            if (finalStatus != null) {
                 return;
             }
             writeHeaders();
             hasMessage = true;
-            isWithinMessage = isLong;
+            isWritingLongMessage = isLong;
             if (!isLong) {
                 MessageWriter.writeShort(message, stream);
             }
@@ -188,30 +189,30 @@ final class GrpcCall extends IncomingCall {
             // Without the lock, because this may wait for the client.
             MessageWriter.writeLong(message, stream);
             synchronized (this) {
-                isWithinMessage = false;
+                isWritingLongMessage = false;
             }
         }
-        meter.sent(size);
+        meter.onResponseSent(size);
         flushIfStreaming();
     }
 
     @Override
     public void close(Status status) {
         synchronized (this) {
-            if (end != null) {
+            if (finalStatus != null) {
                 return;
             }
-            if (isWithinMessage || (status.isOk() && sendsOneMessage() && !hasMessage)) {
+            if (isWritingLongMessage || (status.isOk() && sendsOneMessage() && !hasMessage)) {
                 abort(Status.INTERNAL.withDescription("Completed without a response"));
                 return;
             }
-            end = status;
-            writeEnd(status);
+            finalStatus = status;
+            writeTrailers(status);
         }
         stream.flush();
     }
 
-    private void writeEnd(Status status) {
+    private void writeTrailers(Status status) {
         stream.writeHeaders(
                 hasHeaders
                         ? CallHeaders.trailers(status)
@@ -221,17 +222,17 @@ final class GrpcCall extends IncomingCall {
 
     @Override
     boolean isOpen() {
-        return end == null;
+        return finalStatus == null;
     }
 
     @Override
     public boolean isReady() {
-        return end == null && stream.isReady();
+        return finalStatus == null && stream.isReady();
     }
 
     @Override
-    public long takenBytes() {
-        return stream.takenBytes();
+    public long sendProgressBytes() {
+        return stream.sendProgressBytes();
     }
 
     /**
@@ -247,13 +248,13 @@ final class GrpcCall extends IncomingCall {
                                 method().getFullMethodName(),
                                 stream.channel().remoteAddress(),
                                 status.getDescription()));
-        var _ = cancel(status);
+        var _ = markCancelled(status);
         stream.reset(Http2Error.INTERNAL_ERROR);
     }
 
     @Override
     public boolean keepQueueShort() {
-        stream.keepShort();
+        stream.useSmallLimit();
         return true;
     }
 
@@ -263,18 +264,18 @@ final class GrpcCall extends IncomingCall {
     }
 
     @Override
-    public void closed(boolean hasResponse) {
-        if (!hasResponse) {
+    public void onClosed(boolean isResponseSent) {
+        if (!isResponseSent) {
             synchronized (this) {
                 // The call counts as cancelled even if the handler has closed it, because its
                 // client will never get that status.
-                end = isCancelled ? end : Status.CANCELLED;
+                finalStatus = isCancelled ? finalStatus : Status.CANCELLED;
                 isCancelled = true;
             }
         }
         if (deadlines != null) {
             deadlines.remove(this);
         }
-        ended(Objects.requireNonNull(end));
+        reportEnd(Objects.requireNonNull(finalStatus));
     }
 }

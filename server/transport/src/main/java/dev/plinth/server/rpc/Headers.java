@@ -15,15 +15,16 @@ public final class Headers {
     public static final Headers NONE = new Headers(new AsciiString[0]);
 
     /** The name of the first header, its value, the name of the second, and so on. */
-    private final AsciiString[] texts;
+    private final AsciiString[] namesAndValues;
 
-    private Headers(AsciiString[] texts) {
-        this.texts = texts;
+    private Headers(AsciiString[] namesAndValues) {
+        this.namesAndValues = namesAndValues;
     }
 
     /** Creates headers from a list of alternating names and values. Names must be in lower case. */
-    public static Headers of(List<String> texts) {
-        return new Headers(texts.stream().map(AsciiString::of).toArray(AsciiString[]::new));
+    public static Headers of(List<String> namesAndValues) {
+        return new Headers(
+                namesAndValues.stream().map(AsciiString::of).toArray(AsciiString[]::new));
     }
 
     /**
@@ -32,15 +33,15 @@ public final class Headers {
      * @throws IllegalArgumentException if a binary header is not in base64
      */
     static Headers of(RequestHead head) {
-        List<AsciiString> texts = new ArrayList<>(2 * head.size());
-        for (int i = 0; i < head.size(); i++) {
+        List<AsciiString> namesAndValues = new ArrayList<>(2 * head.headerCount());
+        for (int i = 0; i < head.headerCount(); i++) {
             if (isKept(head.name(i))) {
                 CallHeaders.checkBinary(head.name(i), head.value(i));
-                texts.add(head.name(i));
-                texts.add(head.value(i));
+                namesAndValues.add(head.name(i));
+                namesAndValues.add(head.value(i));
             }
         }
-        return new Headers(texts.toArray(new AsciiString[0]));
+        return new Headers(namesAndValues.toArray(new AsciiString[0]));
     }
 
     private static boolean isKept(AsciiString name) {
@@ -54,27 +55,28 @@ public final class Headers {
      * Whether a request has exactly these headers in this order, apart from its pseudo-headers and
      * its timeout.
      */
-    boolean areThoseOf(RequestHead head) {
+    boolean matches(RequestHead head) {
         int at = 0;
-        for (int i = 0; i < head.size(); i++) {
+        for (int i = 0; i < head.headerCount(); i++) {
             AsciiString name = head.name(i);
             if (isKept(name)) {
-                if (at == texts.length
-                        || !texts[at].equals(name)
-                        || !texts[at + 1].equals(head.value(i))) {
+                if (at == namesAndValues.length
+                        || !namesAndValues[at].equals(name)
+                        || !namesAndValues[at + 1].equals(head.value(i))) {
                     return false;
                 }
                 at += 2;
             }
         }
-        return at == texts.length;
+        return at == namesAndValues.length;
     }
 
     /** The last value with this name, with one character for each byte; null if there is none. */
     public @Nullable String get(String name) {
-        for (int at = texts.length - 2; at >= 0; at -= 2) {
-            if (texts[at].length() == name.length() && texts[at].toString().equals(name)) {
-                return texts[at + 1].toString();
+        for (int at = namesAndValues.length - 2; at >= 0; at -= 2) {
+            if (namesAndValues[at].length() == name.length()
+                    && namesAndValues[at].toString().equals(name)) {
+                return namesAndValues[at + 1].toString();
             }
         }
         return null;
@@ -96,9 +98,9 @@ public final class Headers {
     }
 
     /** Estimates the memory that the headers take. */
-    public int bytes() {
+    public int estimatedBytes() {
         int bytes = 0;
-        for (AsciiString text : texts) {
+        for (AsciiString text : namesAndValues) {
             // 16 is a rough figure for the overhead of each name and value.
             bytes += 16 + text.length();
         }

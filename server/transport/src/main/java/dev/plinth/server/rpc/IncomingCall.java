@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>A message that arrives in one frame is copied once, from the socket's buffer to its final
- * array. So is most of a message whose memory is reserved. All other bytes first wait in {@link
- * KeptBytes}, and are copied twice.
+ * array. If a message has reserved memory, most of its bytes are copied only once too. All other
+ * bytes first wait in {@link RequestByteQueue}, and are copied twice.
  */
 abstract class IncomingCall extends Call implements StreamListener {
     static final int PREFIX_BYTES = 5;
@@ -46,51 +46,54 @@ abstract class IncomingCall extends Call implements StreamListener {
     final ServerStream stream;
     final Meter meter;
     final boolean isGzip;
-    private final MethodTable.Entry entry;
+    private final MethodTable.Entry methodEntry;
     private Listener listener = Listener.NONE;
 
-    // The unread bytes: first those that had to wait (kept), then the frame that has just arrived.
-    private @Nullable KeptBytes kept;
+    // The unread bytes: first those that were buffered, then the frame that has just arrived.
+    private @Nullable RequestByteQueue buffered;
     private ByteBuf frame = Unpooled.EMPTY_BUFFER;
 
     /** How many more messages the handler has asked for. */
-    private long wanted;
+    private long requestedMessages;
 
     /** Whether the client has ended its stream, and the listener has not been told yet. */
-    private boolean isEndPending;
+    private boolean isHalfClosePending;
 
     private boolean isReading;
 
     /** The length of the message whose prefix has been read; otherwise -1. */
-    private int length = -1;
+    private int messageLength = -1;
 
     private boolean isCompressed;
 
-    /** Whether the current message has memory, as the listener has reported. */
-    private Memory memory = Memory.UNRESERVED;
+    /**
+     * Whether the current message has reserved memory, waits for it, or is read without a
+     * reservation. The listener decides.
+     */
+    private MemoryState memoryState = MemoryState.UNRESERVED;
 
     /**
      * How many bytes of the current message have been reported to the flow control and the
      * listener.
      */
-    private int countedBytes;
+    private int reportedBytes;
 
     // The array for the current message, the message's offset in it, and how many bytes are filled.
-    private byte @Nullable [] array;
-    private int offset;
+    private byte @Nullable [] messageArray;
+    private int messageOffset;
     private int filledBytes;
 
     IncomingCall(
-            MethodTable.Entry entry,
+            MethodTable.Entry methodEntry,
             Headers headers,
             Object client,
             ServerStream stream,
             boolean isGzip) {
-        super(entry.descriptor(), headers, client);
-        this.entry = entry;
+        super(methodEntry.descriptor(), headers, client);
+        this.methodEntry = methodEntry;
         this.stream = stream;
         this.isGzip = isGzip;
-        this.meter = entry.meter().started(headers);
+        this.meter = methodEntry.meter().onCallStarted(headers);
     }
 
     abstract boolean isOpen();
@@ -103,17 +106,17 @@ abstract class IncomingCall extends Call implements StreamListener {
     /** Starts the handler. */
     final void start() {
         try {
-            listener = entry.handler().start(this);
+            listener = methodEntry.handler().start(this);
         } catch (RuntimeException | Error fault) {
             abortForFault(fault);
         }
         if (isOpen()) {
             // From now on, the memory budget charges the call for its stream, so the connection's
             // limit need not count the stream.
-            stream.chargedExcept(/* bytes= */ 0);
+            stream.markChargedToCall(/* unchargedBytes= */ 0);
         }
         if (method().getType() != MethodType.UNARY) {
-            ready();
+            onReady();
         }
     }
 
@@ -135,29 +138,29 @@ abstract class IncomingCall extends Call implements StreamListener {
     @Override
     public final void request(int messages) {
         if (!loop().inEventLoop()) {
-            later(() -> {
-                wanted += messages;
+            runLater(() -> {
+                requestedMessages += messages;
                 read();
             });
             return;
         }
-        wanted += messages;
+        requestedMessages += messages;
         if (!isReading && unreadBytes() > 0) {
             // Read later, because the caller may be within another event of this call.
-            later(this::read);
+            runLater(this::read);
         }
     }
 
     @Override
-    public final void memoryChanged(Memory newMemory) {
-        later(() -> {
-            if (isOpen() && length >= 0) {
-                memory = newMemory;
-                if (newMemory == Memory.UNRESERVED) {
-                    giveUpArray();
+    public final void setMemoryState(MemoryState newState) {
+        runLater(() -> {
+            if (isOpen() && messageLength >= 0) {
+                memoryState = newState;
+                if (newState == MemoryState.UNRESERVED) {
+                    moveArrayBackToBuffer();
                 }
                 // Widens the stream's window for the rest of the message.
-                stream.expect(length - filledBytes - unreadBytes());
+                stream.widenReceiveWindow(messageLength - filledBytes - unreadBytes());
                 read();
             }
         });
@@ -165,135 +168,145 @@ abstract class IncomingCall extends Call implements StreamListener {
 
     /**
      * Frees the array of an incomplete message, and moves the bytes that have arrived back to
-     * {@link #kept}. That keeps their order, because no later bytes can be waiting.
+     * {@link #buffered}. They stay in order, because no later bytes can be waiting there.
      */
-    private void giveUpArray() {
-        if (array != null) {
-            keep(Unpooled.wrappedBuffer(array, offset, filledBytes));
-            array = null;
+    private void moveArrayBackToBuffer() {
+        if (messageArray != null) {
+            addToBuffer(Unpooled.wrappedBuffer(messageArray, messageOffset, filledBytes));
+            messageArray = null;
             filledBytes = 0;
         }
     }
 
     @Override
-    public final void data(ByteBuf bytes, boolean isLast) {
-        isEndPending = isLast;
+    public final void onData(ByteBuf bytes, boolean isLast) {
+        isHalfClosePending = isLast;
         frame = bytes;
         try {
             read();
-            keep(frame);
+            addToBuffer(frame);
         } finally {
             frame = Unpooled.EMPTY_BUFFER;
         }
     }
 
-    private void keep(ByteBuf bytes) {
+    private void addToBuffer(ByteBuf bytes) {
         if (bytes.isReadable()) {
-            if (kept == null) {
-                kept = new KeptBytes();
+            if (buffered == null) {
+                buffered = new RequestByteQueue();
             }
-            kept.add(bytes, stream.channel().alloc());
+            buffered.add(bytes, stream.channel().alloc());
             countSpareRoom();
         }
     }
 
     /**
-     * Counts the unused room in the buffers of {@link #kept} toward the connection's memory. On a
-     * stream of requests, one waiting byte can keep the buffer of many earlier messages.
+     * Counts the unused room in the buffers of {@link #buffered} toward the connection's memory. On
+     * a stream of requests, one unread byte can keep alive a buffer that held many earlier
+     * messages.
      */
     private void countSpareRoom() {
-        if (kept != null && !method().getType().clientSendsOneMessage()) {
-            stream.chargedExcept(kept.spareBytes());
+        if (buffered != null && !method().getType().clientSendsOneMessage()) {
+            // The argument is the memory that the call's charge does not cover.
+            stream.markChargedToCall(buffered.spareBytes());
         }
     }
 
     private int unreadBytes() {
-        return (kept == null ? 0 : kept.size()) + frame.readableBytes();
+        return (buffered == null ? 0 : buffered.size()) + frame.readableBytes();
     }
 
-    /** Passes on the messages that are both complete and wanted. */
+    /** Passes on the complete messages, as many as the handler has asked for. */
     private void read() {
         try {
             isReading = true;
-            while (wanted > 0 && isOpen() && readMessage()) {
-                wanted--;
+            while (requestedMessages > 0 && isOpen() && readMessage()) {
+                requestedMessages--;
             }
             isReading = false;
             if (!isOpen()) {
-                release();
-            } else if (isEndPending && unreadBytes() == 0 && length < 0) {
-                isEndPending = false;
-                listener.halfClosed();
-            } else if (isEndPending && wanted > 0 && memory != Memory.AWAITED) {
+                discardUnread();
+            } else if (isHalfClosePending && unreadBytes() == 0 && messageLength < 0) {
+                isHalfClosePending = false;
+                listener.onHalfClose();
+            } else if (isHalfClosePending
+                    && requestedMessages > 0
+                    && memoryState != MemoryState.AWAITED) {
+                // The client has ended its stream in the middle of a message.
                 abort(Status.INTERNAL.withDescription("unexpected EOF"));
             }
         } catch (RuntimeException | Error fault) {
             abortForFault(fault);
-            release();
+            discardUnread();
         }
         countSpareRoom();
     }
 
     /** Reads what has arrived of the next message. Returns true if the message was complete. */
     private boolean readMessage() {
-        if (length < 0 && !readPrefix()) {
+        if (messageLength < 0 && !readPrefix()) {
             return false;
         }
-        int arrived = Math.min(length, filledBytes + unreadBytes());
-        if (arrived > countedBytes) {
-            int more = arrived - countedBytes;
-            countedBytes = arrived;
-            stream.consumed(more);
-            listener.arrived(more);
+        int arrivedBytes = Math.min(messageLength, filledBytes + unreadBytes());
+        if (arrivedBytes > reportedBytes) {
+            int newBytes = arrivedBytes - reportedBytes;
+            reportedBytes = arrivedBytes;
+            stream.markConsumed(newBytes);
+            listener.onBytesArrived(newBytes);
         }
-        boolean mayFill =
-                memory == Memory.RESERVED
+        boolean mayFillEarly =
+                memoryState == MemoryState.RESERVED
                         && !isCompressed
-                        && arrived >= length / EARLY_ARRAY_DIVISOR;
+                        && arrivedBytes >= messageLength / EARLY_ARRAY_DIVISOR;
         // The call may have ended meanwhile, because the listener can refuse an announced message.
-        if (memory == Memory.AWAITED || !isOpen() || (arrived < length && !mayFill)) {
+        if (memoryState == MemoryState.AWAITED
+                || !isOpen()
+                || (arrivedBytes < messageLength && !mayFillEarly)) {
             return false;
         }
-        byte[] message = fill(arrived);
-        if (arrived < length) {
+        byte[] message = fill(arrivedBytes);
+        if (arrivedBytes < messageLength) {
             return false;
         }
-        array = null;
-        length = -1;
+        messageArray = null;
+        messageLength = -1;
         filledBytes = 0;
-        countedBytes = 0;
+        reportedBytes = 0;
         if (isCompressed) {
-            unpack(message);
+            decompressAndDeliver(message);
         } else {
-            meter.received(arrived);
-            listener.message(message, offset, arrived);
+            meter.onRequestReceived(arrivedBytes);
+            listener.onMessage(message, messageOffset, arrivedBytes);
         }
         return true;
     }
 
     /**
-     * Moves bytes of the current message into its array, until the array has {@code arrived} of
-     * them. Allocates the array if necessary, and returns it.
+     * Moves bytes of the current message into its array, until the array has {@code arrivedBytes}
+     * of them. Allocates the array if necessary, and returns it.
      */
-    private byte[] fill(int arrived) {
-        byte[] target = array;
+    private byte[] fill(int arrivedBytes) {
+        byte[] target = messageArray;
         if (target == null) {
-            target = isCompressed ? new byte[length] : listener.arrayFor(length);
-            offset = isCompressed ? 0 : listener.offsetFor(length);
-            array = target;
+            target = isCompressed ? new byte[messageLength] : listener.allocateArray(messageLength);
+            messageOffset = isCompressed ? 0 : listener.offsetFor(messageLength);
+            messageArray = target;
         }
-        if (kept != null) {
-            filledBytes += kept.take(target, offset + filledBytes, arrived - filledBytes);
+        if (buffered != null) {
+            filledBytes +=
+                    buffered.take(target, messageOffset + filledBytes, arrivedBytes - filledBytes);
         }
-        if (filledBytes < arrived) {
-            frame.readBytes(target, offset + filledBytes, arrived - filledBytes);
-            filledBytes = arrived;
+        if (filledBytes < arrivedBytes) {
+            frame.readBytes(target, messageOffset + filledBytes, arrivedBytes - filledBytes);
+            filledBytes = arrivedBytes;
         }
         return target;
     }
 
     private int takeByte() {
-        return kept != null && kept.size() > 0 ? kept.takeByte() : frame.readUnsignedByte();
+        return buffered != null && buffered.size() > 0
+                ? buffered.takeByte()
+                : frame.readUnsignedByte();
     }
 
     /**
@@ -305,47 +318,50 @@ abstract class IncomingCall extends Call implements StreamListener {
             return false;
         }
         int format = takeByte();
-        long announced = 0;
+        long announcedLength = 0;
         for (int i = 1; i < PREFIX_BYTES; i++) {
-            announced = announced << Byte.SIZE | takeByte();
+            announcedLength = announcedLength << Byte.SIZE | takeByte();
         }
-        stream.consumed(PREFIX_BYTES);
+        stream.markConsumed(PREFIX_BYTES);
         if (format > 1) {
             abort(
                     Status.INTERNAL.withDescription(
                             "grpc: received unexpected payload format " + format));
             return false;
         }
-        if (announced > entry.messageBytesMax()) {
-            abort(tooLarge(announced, entry.messageBytesMax()));
+        if (announcedLength > methodEntry.messageBytesMax()) {
+            abort(tooLarge(announcedLength, methodEntry.messageBytesMax()));
             return false;
         }
         isCompressed = format == 1;
-        length = (int) announced;
-        int missing = length - unreadBytes();
-        meter.announced();
+        messageLength = (int) announcedLength;
+        int missingBytes = messageLength - unreadBytes();
+        meter.onRequestAnnounced();
         // A method with a single request starts only at the end of the stream.
-        boolean needsMore =
-                missing > 0 || (!isEndPending && method().getType().clientSendsOneMessage());
-        memory = listener.announced(length, needsMore ? stream.connectionBytes() : null);
-        if (memory == Memory.AWAITED) {
-            // Keeps the stream's window from reopening until memoryChanged.
-            stream.holdRequest();
-        } else if (missing > 0) {
-            stream.expect(missing);
+        boolean waitsForClient =
+                missingBytes > 0
+                        || (!isHalfClosePending && method().getType().clientSendsOneMessage());
+        memoryState =
+                listener.onLengthAnnounced(
+                        messageLength, waitsForClient ? stream.connectionReceivedBytes() : null);
+        if (memoryState == MemoryState.AWAITED) {
+            // Keeps the stream's window from reopening until setMemoryState is called.
+            stream.pauseWindowUpdates();
+        } else if (missingBytes > 0) {
+            stream.widenReceiveWindow(missingBytes);
         }
         return true;
     }
 
     /** Decompresses a message and passes it to the listener, or ends the call if that fails. */
-    private void unpack(byte[] packed) {
+    private void decompressAndDeliver(byte[] packed) {
         if (!isGzip) {
             abort(
                     Status.INTERNAL.withDescription(
                             "grpc: compressed flag set with identity or empty encoding"));
             return;
         }
-        int bytesMax = entry.messageBytesMax();
+        int bytesMax = methodEntry.messageBytesMax();
         byte[] bytes;
         try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             bytes = in.readNBytes(bytesMax);
@@ -358,32 +374,32 @@ abstract class IncomingCall extends Call implements StreamListener {
             abort(Status.INTERNAL.withDescription(text));
             return;
         }
-        byte[] target = listener.arrayFor(bytes.length);
+        byte[] target = listener.allocateArray(bytes.length);
         int at = listener.offsetFor(bytes.length);
         System.arraycopy(bytes, 0, target, at, bytes.length);
-        meter.received(bytes.length);
-        listener.message(target, at, bytes.length);
+        meter.onRequestReceived(bytes.length);
+        listener.onMessage(target, at, bytes.length);
     }
 
     /**
      * Drops what has not been passed on, and lets the client use that part of its windows again.
      */
-    private void release() {
-        stream.consumed(filledBytes + unreadBytes() - countedBytes);
-        countedBytes = 0;
+    private void discardUnread() {
+        stream.markConsumed(filledBytes + unreadBytes() - reportedBytes);
+        reportedBytes = 0;
         filledBytes = 0;
-        array = null;
+        messageArray = null;
         frame = Unpooled.EMPTY_BUFFER;
-        if (kept != null) {
-            kept.release();
+        if (buffered != null) {
+            buffered.release();
         }
     }
 
     @Override
-    public final void ready() {
+    public final void onReady() {
         try {
             if (!isCancelled()) {
-                listener.ready();
+                listener.onReady();
             }
         } catch (RuntimeException | Error fault) {
             abortForFault(fault);
@@ -391,22 +407,23 @@ abstract class IncomingCall extends Call implements StreamListener {
     }
 
     @Override
-    public final void draining() {
+    public final void onDraining() {
         try {
             if (isOpen()) {
-                listener.draining();
+                listener.onDraining();
             }
         } catch (RuntimeException | Error fault) {
             abortForFault(fault);
         }
     }
 
+    /** Whether a connection that closes gracefully should wait for this call. */
     @Override
-    public final boolean isAwaited(boolean isLate) {
+    public final boolean delaysDrain(boolean isGraceOver) {
         return switch (String.valueOf(method().getBareMethodName())) {
             case "Watch", "Observe" -> false;
             // These are quick, unless they wait for another client.
-            case "Lock", "Campaign" -> !isLate;
+            case "Lock", "Campaign" -> !isGraceOver;
             // A stream of requests may never end.
             default -> method().getType().clientSendsOneMessage();
         };
@@ -416,11 +433,11 @@ abstract class IncomingCall extends Call implements StreamListener {
      * Releases the unread bytes, and reports the end to the meter and the listener. Call this once,
      * when the stream has closed.
      */
-    final void ended(Status status) {
-        release();
-        meter.ended(status);
+    final void reportEnd(Status status) {
+        discardUnread();
+        meter.onCallEnded(status);
         try {
-            listener.ended();
+            listener.onEnded();
         } catch (RuntimeException | Error fault) {
             abortForFault(fault);
         }

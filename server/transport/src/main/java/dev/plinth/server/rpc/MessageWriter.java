@@ -60,10 +60,10 @@ final class MessageWriter {
         byte[] prefix = new byte[IncomingCall.PREFIX_BYTES];
         writePrefix(message, message.size(), prefix, 0);
         long bytes = (long) prefix.length + message.size();
-        try (Chunks out = new Chunks(stream, bytes, message.sharedEnd())) {
+        try (ChunkOutputStream out = new ChunkOutputStream(stream, bytes, message.sharedTail())) {
             out.write(prefix);
             message.writeTo(out);
-            if (out.missingBytes > 0) {
+            if (out.remainingBytes > 0) {
                 throw new IOException("a message is shorter than it has declared");
             }
         }
@@ -73,24 +73,25 @@ final class MessageWriter {
      * Splits a long message into the chunks of a stream. It is also a channel, so that key-value
      * pairs can be copied from the store's memory without a detour through an array.
      */
-    private static final class Chunks extends OutputStream implements WritableByteChannel {
+    private static final class ChunkOutputStream extends OutputStream
+            implements WritableByteChannel {
         private final ServerStream stream;
 
         /**
          * The immutable array with the message's last bytes, which is sent without a copy; null if
          * there is none.
          */
-        private final byte @Nullable [] sharedEnd;
+        private final byte @Nullable [] sharedTail;
 
         /** How many bytes of the prefix and the message have not been written yet. */
-        private long missingBytes;
+        private long remainingBytes;
 
-        private @Nullable ByteBuf filling;
+        private @Nullable ByteBuf currentChunk;
 
-        Chunks(ServerStream stream, long bytes, byte @Nullable [] sharedEnd) {
+        ChunkOutputStream(ServerStream stream, long bytes, byte @Nullable [] sharedTail) {
             this.stream = stream;
-            this.sharedEnd = sharedEnd;
-            this.missingBytes = bytes;
+            this.sharedTail = sharedTail;
+            this.remainingBytes = bytes;
         }
 
         @Override
@@ -102,18 +103,18 @@ final class MessageWriter {
         @SuppressWarnings("ReferenceEquality") // only that very array never changes
         public void write(byte[] bytes, int offset, int length) throws IOException {
             requireRoom(length);
-            if (sharedEnd != null) {
+            if (sharedTail != null) {
                 // The shared array is queued as it is. The bytes before it are few, so they are
                 // copied to the heap and not to a pooled buffer.
-                boolean isEnd = bytes == sharedEnd && offset + length == bytes.length;
+                boolean isSharedTail = bytes == sharedTail && offset + length == bytes.length;
                 stream.writeShared(
-                        isEnd ? bytes : Arrays.copyOfRange(bytes, offset, offset + length),
-                        isEnd ? offset : 0);
-                missingBytes -= length;
+                        isSharedTail ? bytes : Arrays.copyOfRange(bytes, offset, offset + length),
+                        isSharedTail ? offset : 0);
+                remainingBytes -= length;
                 return;
             }
             for (int at = offset, end = offset + length; at < end; ) {
-                ByteBuf chunk = chunk();
+                ByteBuf chunk = currentOrNewChunk();
                 int part = Math.min(end - at, chunk.writableBytes());
                 countAndWriteIfFull(chunk.writeBytes(bytes, at, part), part);
                 at += part;
@@ -125,7 +126,7 @@ final class MessageWriter {
             int length = bytes.remaining();
             requireRoom(length);
             for (int end = bytes.limit(); bytes.position() < end; ) {
-                ByteBuf chunk = chunk();
+                ByteBuf chunk = currentOrNewChunk();
                 int part = Math.min(end - bytes.position(), chunk.writableBytes());
                 countAndWriteIfFull(chunk.writeBytes(bytes.limit(bytes.position() + part)), part);
             }
@@ -133,27 +134,27 @@ final class MessageWriter {
         }
 
         private void requireRoom(int bytes) throws IOException {
-            if (bytes > missingBytes) {
+            if (bytes > remainingBytes) {
                 throw new IOException("a message is longer than it has declared");
             }
         }
 
-        private ByteBuf chunk() {
-            ByteBuf chunk = filling;
+        private ByteBuf currentOrNewChunk() {
+            ByteBuf chunk = currentChunk;
             if (chunk == null) {
-                chunk = stream.newChunk(missingBytes);
-                filling = chunk;
+                chunk = stream.newChunk(remainingBytes);
+                currentChunk = chunk;
             }
             return chunk;
         }
 
         private void countAndWriteIfFull(ByteBuf chunk, int bytes) {
-            missingBytes -= bytes;
+            remainingBytes -= bytes;
             if (!chunk.isWritable()) {
-                filling = null;
+                currentChunk = null;
                 stream.writeChunk(chunk);
                 // The last chunk is not flushed here, because the call decides when to send it.
-                if (missingBytes > 0) {
+                if (remainingBytes > 0) {
                     stream.flush();
                 }
             }
@@ -166,9 +167,9 @@ final class MessageWriter {
 
         @Override
         public void close() {
-            if (filling != null) {
-                filling.release();
-                filling = null;
+            if (currentChunk != null) {
+                currentChunk.release();
+                currentChunk = null;
             }
         }
     }

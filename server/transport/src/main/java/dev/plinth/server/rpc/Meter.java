@@ -10,50 +10,50 @@ public interface Meter {
      * Reports that a call begins, and returns the meter for that call's further events. A meter
      * that keeps no state for each call returns itself.
      */
-    default Meter started(Headers headers) {
+    default Meter onCallStarted(Headers headers) {
         return this;
     }
 
     /** A request has begun to arrive. */
-    default void announced() {}
+    default void onRequestAnnounced() {}
 
     /** A request is complete, with this size after decompression. */
-    default void received(int bytes) {}
+    default void onRequestReceived(int bytes) {}
 
-    default void sent(int bytes) {}
+    default void onResponseSent(int bytes) {}
 
     /** Reports the end of a call, exactly once. */
-    default void ended(Status status) {}
+    default void onCallEnded(Status status) {}
 
     static Meter both(Meter first, Meter second) {
         return new Meter() {
             @Override
-            public Meter started(Headers headers) {
-                return both(first.started(headers), second.started(headers));
+            public Meter onCallStarted(Headers headers) {
+                return both(first.onCallStarted(headers), second.onCallStarted(headers));
             }
 
             @Override
-            public void announced() {
-                first.announced();
-                second.announced();
+            public void onRequestAnnounced() {
+                first.onRequestAnnounced();
+                second.onRequestAnnounced();
             }
 
             @Override
-            public void received(int bytes) {
-                first.received(bytes);
-                second.received(bytes);
+            public void onRequestReceived(int bytes) {
+                first.onRequestReceived(bytes);
+                second.onRequestReceived(bytes);
             }
 
             @Override
-            public void sent(int bytes) {
-                first.sent(bytes);
-                second.sent(bytes);
+            public void onResponseSent(int bytes) {
+                first.onResponseSent(bytes);
+                second.onResponseSent(bytes);
             }
 
             @Override
-            public void ended(Status status) {
-                first.ended(status);
-                second.ended(status);
+            public void onCallEnded(Status status) {
+                first.onCallEnded(status);
+                second.onCallEnded(status);
             }
         };
     }

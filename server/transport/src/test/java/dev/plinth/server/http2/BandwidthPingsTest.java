@@ -1,8 +1,8 @@
 package dev.plinth.server.http2;
 
-import static dev.plinth.server.http2.BandwidthPings.CONTENT;
-import static dev.plinth.server.http2.BandwidthPings.PAUSE_BYTES;
-import static dev.plinth.server.http2.BandwidthPings.PAUSE_NANOS;
+import static dev.plinth.server.http2.BandwidthPings.ANSWER_AFTER_BYTES;
+import static dev.plinth.server.http2.BandwidthPings.ANSWER_AFTER_NANOS;
+import static dev.plinth.server.http2.BandwidthPings.PAYLOAD;
 import static java.time.Duration.ofNanos;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,10 +11,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 final class BandwidthPingsTest extends OpenConnection {
-    private static final String RESPONSE = "PING ACK " + CONTENT;
+    private static final String RESPONSE = "PING ACK " + PAYLOAD;
 
     private List<String> measure() {
-        return client.ping(false, CONTENT).exchange();
+        return client.ping(false, PAYLOAD).exchange();
     }
 
     @BeforeEach
@@ -26,13 +26,13 @@ final class BandwidthPingsTest extends OpenConnection {
     @Test
     void nextPingWaitsForTheEndOfThePause() {
         assertThat(measure()).isEmpty();
-        assertThat(client.after(ofNanos(PAUSE_NANOS - 1))).isEmpty();
+        assertThat(client.after(ofNanos(ANSWER_AFTER_NANOS - 1))).isEmpty();
         assertThat(client.after(ofNanos(1))).containsExactly(RESPONSE);
     }
 
     @Test
     void pingAfterAPauseDoesNotWait() {
-        client.after(ofNanos(PAUSE_NANOS));
+        client.after(ofNanos(ANSWER_AFTER_NANOS));
         assertThat(measure()).containsExactly(RESPONSE);
     }
 
@@ -40,16 +40,16 @@ final class BandwidthPingsTest extends OpenConnection {
     void dataEndsThePauseAndTheResponseComesOnce() {
         Request request = ask(1);
         assertThat(measure()).isEmpty();
-        request.send(bytes(PAUSE_BYTES - 1));
+        request.send(bytes(ANSWER_AFTER_BYTES - 1));
         assertThat(client.exchange()).doesNotContain(RESPONSE);
         request.send(bytes(1));
         assertThat(client.exchange()).containsExactly("DATA 1 1", RESPONSE);
-        assertThat(client.after(ofNanos(PAUSE_NANOS))).isEmpty();
+        assertThat(client.after(ofNanos(ANSWER_AFTER_NANOS))).isEmpty();
     }
 
     @Test
     void pingDuringALongResponseDoesNotWait() {
-        ask(1).send(bytes(PAUSE_BYTES));
+        ask(1).send(bytes(ANSWER_AFTER_BYTES));
         client.exchange();
         assertThat(measure()).containsExactly(RESPONSE);
     }
@@ -59,6 +59,6 @@ final class BandwidthPingsTest extends OpenConnection {
         assertThat(measure()).isEmpty();
         assertThat(client.ping(false, 0).exchange()).containsExactly("PING ACK 0");
         assertThat(measure()).containsExactly(RESPONSE);
-        assertThat(client.after(ofNanos(PAUSE_NANOS))).containsExactly(RESPONSE);
+        assertThat(client.after(ofNanos(ANSWER_AFTER_NANOS))).containsExactly(RESPONSE);
     }
 }

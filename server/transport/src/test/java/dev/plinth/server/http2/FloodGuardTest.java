@@ -1,6 +1,6 @@
 package dev.plinth.server.http2;
 
-import static dev.plinth.server.http2.FloodGuard.UNREAD_RESPONSES_MAX;
+import static dev.plinth.server.http2.FloodGuard.UNREAD_CONTROL_FRAMES_MAX;
 import static dev.plinth.server.http2.FloodGuard.USELESS_FRAMES_MAX;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -118,7 +118,7 @@ final class FloodGuardTest extends OpenConnection {
     @Test
     void pingsOfAClientThatDoesNotReadCloseTheConnection() {
         fillSocket();
-        send(UNREAD_RESPONSES_MAX + 1, i -> client.ping(false, i));
+        send(UNREAD_CONTROL_FRAMES_MAX + 1, i -> client.ping(false, i));
         assertFlood(readAll());
     }
 
@@ -126,7 +126,7 @@ final class FloodGuardTest extends OpenConnection {
     @Test
     void resetsThatAClientDoesNotReadCloseTheConnection() {
         fillSocket();
-        send(UNREAD_RESPONSES_MAX + 1, i -> client.headers(3 + 2 * i, post(), true));
+        send(UNREAD_CONTROL_FRAMES_MAX + 1, i -> client.headers(3 + 2 * i, post(), true));
         requests.stream().skip(1).forEach(request -> request.stream.reset(Http2Error.CANCEL));
         client.window(0, 1).exchange();
         assertFlood(readAll());
@@ -135,7 +135,7 @@ final class FloodGuardTest extends OpenConnection {
     @Test
     void answersThatASlowClientHasReadNoLongerCount() {
         Request request = fillSocket();
-        send(UNREAD_RESPONSES_MAX, i -> client.ping(false, i));
+        send(UNREAD_CONTROL_FRAMES_MAX, i -> client.ping(false, i));
         assertNoFlood(readAll());
         client.setReading(false);
         request.send(bytes(1 << 20));

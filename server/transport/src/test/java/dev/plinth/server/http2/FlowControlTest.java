@@ -118,11 +118,11 @@ final class FlowControlTest extends OpenConnection {
     void shortQueueThatWasFullIsReadyOnlyWhenItIsEmpty() {
         client.initialWindow(0);
         Request request = open(1);
-        request.stream.keepShort();
-        request.send(bytes(SendQueue.SHORT_READY_BYTES - 1));
+        request.stream.useSmallLimit();
+        request.send(bytes(SendQueue.SMALL_READY_BYTES - 1));
         assertThat(request.stream.isReady()).isTrue();
         request.send(bytes(1));
-        client.window(1, SendQueue.SHORT_READY_BYTES - 1).exchange();
+        client.window(1, SendQueue.SMALL_READY_BYTES - 1).exchange();
         assertThat(request.stream.isReady()).isFalse();
         assertThat(request.events).isEmpty();
         client.window(1, 1).exchange();
@@ -151,11 +151,11 @@ final class FlowControlTest extends OpenConnection {
     void windowsOpenOnlyForConsumedBytes() {
         Request request = open(1);
         assertThat(client.data(1, bytes(STREAM_BYTES), false).exchange()).isEmpty();
-        request.stream.consumed(STREAM_BYTES / 4 - 1);
+        request.stream.markConsumed(STREAM_BYTES / 4 - 1);
         assertThat(client.exchange()).isEmpty();
-        request.stream.consumed(1);
+        request.stream.markConsumed(1);
         assertThat(client.exchange()).containsExactly("WINDOW 1 262144");
-        request.stream.consumed(3 * STREAM_BYTES / 4);
+        request.stream.markConsumed(3 * STREAM_BYTES / 4);
         assertThat(client.exchange()).containsExactly("WINDOW 1 786432", "WINDOW 0 1048576");
     }
 
@@ -172,9 +172,9 @@ final class FlowControlTest extends OpenConnection {
     void bytesOfAClosedStreamReturnToTheConnectionOnce() {
         Request request = open(1);
         client.data(1, bytes(STREAM_BYTES - 1), false).exchange();
-        request.stream.consumed(100);
+        request.stream.markConsumed(100);
         assertThat(client.reset(1).exchange()).isEmpty();
-        request.stream.consumed(100);
+        request.stream.markConsumed(100);
         assertThat(client.data(1, bytes(1), false).exchange())
                 .containsExactly("WINDOW 0 1048576", "RESET 1 STREAM_CLOSED");
     }
@@ -200,7 +200,7 @@ final class FlowControlTest extends OpenConnection {
         for (int stream = 1; stream <= 11; stream += 2) {
             assertThat(stall(stream, stream % 4 == 1)).containsExactly("WINDOW 0 1048576");
         }
-        requests.getFirst().stream.consumed(STREAM_BYTES);
+        requests.getFirst().stream.markConsumed(STREAM_BYTES);
         assertThat(client.reset(3).exchange())
                 .as("nothing is returned twice")
                 .containsExactly("WINDOW 1 1048576");

@@ -9,8 +9,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 final class HeaderBlockTest extends OpenConnection {
-    private static final HeaderBlock HEAD = HeaderBlock.headers(200).buildWithFrequent("a", "1");
-    private static final HeaderBlock TAIL = HeaderBlock.trailers().buildWithFrequent("b", "2");
+    private static final HeaderBlock HEAD =
+            HeaderBlock.headers(200).buildWithIndexedHeader("a", "1");
+    private static final HeaderBlock TAIL = HeaderBlock.trailers().buildWithIndexedHeader("b", "2");
 
     private void assertResponseIsDecoded(int stream) {
         Request request = ask(stream);

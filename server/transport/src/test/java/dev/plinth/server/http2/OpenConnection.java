@@ -28,13 +28,13 @@ abstract class OpenConnection {
 
         Request(ServerStream stream, RequestHead head) {
             this.stream = stream;
-            for (int i = 0; i < head.size(); i++) {
+            for (int i = 0; i < head.headerCount(); i++) {
                 headers.add(head.name(i) + "=" + head.value(i));
             }
         }
 
         @Override
-        public void data(ByteBuf bytes, boolean isLast) {
+        public void onData(ByteBuf bytes, boolean isLast) {
             body.writeBytes(ByteBufUtil.getBytes(bytes));
             if (isLast) {
                 events.add("end");
@@ -42,17 +42,17 @@ abstract class OpenConnection {
         }
 
         @Override
-        public boolean isAwaited(boolean isLate) {
+        public boolean delaysDrain(boolean isLate) {
             return isAwaited;
         }
 
         @Override
-        public void ready() {
+        public void onReady() {
             events.add("ready");
         }
 
         @Override
-        public void closed(boolean isAnswered) {
+        public void onClosed(boolean isAnswered) {
             events.add(isAnswered ? "closed answered" : "closed unanswered");
         }
 

@@ -58,7 +58,7 @@ final class ShutdownTest extends OpenConnection {
     @Test
     void cutSendsNothingAboutTheStreams() {
         Request request = open(1);
-        var _ = ConnectionHandler.cut(client.socket());
+        var _ = ConnectionHandler.closeAbruptly(client.socket());
         assertThat(client.exchange()).isEmpty();
         assertThat(request.events).containsExactly("closed unanswered");
     }

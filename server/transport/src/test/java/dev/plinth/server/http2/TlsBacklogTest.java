@@ -42,7 +42,7 @@ class TlsBacklogTest {
 
     @BeforeEach
     void accept() {
-        memory.addNew(socket, "strangers");
+        memory.addAccepted(socket, "strangers");
         socket.pipeline().addLast(new Records());
     }
 

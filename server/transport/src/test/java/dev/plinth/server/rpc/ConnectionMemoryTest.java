@@ -52,7 +52,7 @@ class ConnectionMemoryTest {
         TestClient client =
                 new TestClient(
                         TestClient.LENIENT,
-                        new GrpcRequests(methods, "client", null),
+                        new GrpcRequestHandler(methods, "client", null),
                         socket -> memory.add(socket, owner, areCallsCharged));
         client.preface().settings(new Http2Settings()).exchange();
         clients.add(client);

@@ -63,8 +63,8 @@ final class GrpcCallTest extends OpenCalls {
         paused.send(new byte[40_000]);
         calls.get(1).send(new byte[45]);
         client.exchange();
-        assertThat(paused.server.takenBytes()).isEqualTo(100);
-        assertThat(calls.get(2).server.takenBytes()).isEqualTo(150);
+        assertThat(paused.server.sendProgressBytes()).isEqualTo(100);
+        assertThat(calls.get(2).server.sendProgressBytes()).isEqualTo(150);
     }
 
     @Test

@@ -109,10 +109,12 @@ final class HostileFramesTest extends OpenCalls {
         }
         Begun call = calls.get(random.nextInt(calls.size()));
         switch (random.nextInt(8)) {
-            case 5 -> call.memory = List.of(Call.Memory.values()).get(random.nextInt(3));
+            case 5 -> call.memory = List.of(Call.MemoryState.values()).get(random.nextInt(3));
             case 6 ->
-                    call.server.memoryChanged(
-                            random.nextBoolean() ? Call.Memory.RESERVED : Call.Memory.UNRESERVED);
+                    call.server.setMemoryState(
+                            random.nextBoolean()
+                                    ? Call.MemoryState.RESERVED
+                                    : Call.MemoryState.UNRESERVED);
             case 7 -> call.server.respond(new Methods.Plain(bytes(size())));
             case 0 -> call.close(random.nextBoolean() ? Status.OK : Status.ABORTED);
             case 1, 2 -> call.send(bytes(size()));

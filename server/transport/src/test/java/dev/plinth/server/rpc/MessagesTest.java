@@ -84,7 +84,7 @@ final class MessagesTest extends OpenCalls {
         }
 
         @Override
-        public byte[] sharedEnd() {
+        public byte[] sharedTail() {
             return bytes;
         }
 
@@ -176,7 +176,7 @@ final class MessagesTest extends OpenCalls {
     @Test
     void messageWithMemoryGoesStraightIntoItsArray() {
         Begun call = start(UNARY);
-        call.memory = Call.Memory.RESERVED;
+        call.memory = Call.MemoryState.RESERVED;
         call.server.request(1);
         String text = "0123456789".repeat(4000);
         byte[] frames = client.data(1, framed(text), true).takeUnsent();
@@ -193,7 +193,7 @@ final class MessagesTest extends OpenCalls {
     @Test
     void longMessageGetsNoArrayForItsFirstFewBytes() {
         Begun call = start(UNARY);
-        call.memory = Call.Memory.RESERVED;
+        call.memory = Call.MemoryState.RESERVED;
         call.server.request(1);
         String text = "0123456789".repeat(4000);
         byte[] message = framed(text);
@@ -209,17 +209,17 @@ final class MessagesTest extends OpenCalls {
     @Test
     void messageWithoutMemoryTakesOnlyWhatHasArrived() {
         Begun call = start(UNARY);
-        call.memory = Call.Memory.AWAITED;
+        call.memory = Call.MemoryState.AWAITED;
         call.server.request(1);
         byte[] message = framed("abcdef");
         client.data(1, Arrays.copyOf(message, 7), false).exchange();
         assertThat(call.arrays).isEmpty();
 
-        call.server.memoryChanged(Call.Memory.RESERVED);
+        call.server.setMemoryState(Call.MemoryState.RESERVED);
         client.exchange();
         assertThat(call.arrays).hasSize(1);
 
-        call.server.memoryChanged(Call.Memory.UNRESERVED);
+        call.server.setMemoryState(Call.MemoryState.UNRESERVED);
         client.exchange();
         Arrays.fill(call.arrays.removeFirst(), (byte) 0);
         client.data(1, Arrays.copyOfRange(message, 7, 9), false).exchange();

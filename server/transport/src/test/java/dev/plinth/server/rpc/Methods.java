@@ -60,7 +60,7 @@ final class Methods {
         }
 
         @Override
-        public void message(byte[] array, int offset, int length) {
+        public void onMessage(byte[] array, int offset, int length) {
             if (call.method().getType() == MethodType.UNARY) {
                 call.respond(new Plain(array));
             } else {
@@ -70,7 +70,7 @@ final class Methods {
         }
 
         @Override
-        public void halfClosed() {
+        public void onHalfClose() {
             call.close(Status.OK);
         }
     }

@@ -34,7 +34,7 @@ abstract class OpenCalls {
         final Call server;
         final List<String> events = new ArrayList<>();
         final List<byte[]> arrays = new ArrayList<>();
-        Call.Memory memory = Call.Memory.UNRESERVED;
+        Call.MemoryState memory = Call.MemoryState.UNRESERVED;
         Runnable afterMessage = () -> {};
         boolean dependsOnClient;
 
@@ -43,13 +43,14 @@ abstract class OpenCalls {
         }
 
         @Override
-        public Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+        public Call.MemoryState onLengthAnnounced(
+                int length, @Nullable LongSupplier connectionBytes) {
             dependsOnClient = connectionBytes != null;
             return memory;
         }
 
         @Override
-        public byte[] arrayFor(int length) {
+        public byte[] allocateArray(int length) {
             arrays.add(new byte[offsetFor(length) + length]);
             return arrays.getLast();
         }
@@ -60,23 +61,23 @@ abstract class OpenCalls {
         }
 
         @Override
-        public void message(byte[] array, int offset, int length) {
+        public void onMessage(byte[] array, int offset, int length) {
             events.add("message " + new String(array, offset, length, ISO_8859_1));
             afterMessage.run();
         }
 
         @Override
-        public void halfClosed() {
+        public void onHalfClose() {
             events.add("half close");
         }
 
         @Override
-        public void ready() {
+        public void onReady() {
             events.add("ready");
         }
 
         @Override
-        public void ended() {
+        public void onEnded() {
             events.add(server.isCancelled() ? "cancel" : "complete");
         }
 
@@ -95,23 +96,23 @@ abstract class OpenCalls {
 
     private final class Tracer implements Meter {
         @Override
-        public Meter started(Headers headers) {
+        public Meter onCallStarted(Headers headers) {
             traced.add("start");
             return this;
         }
 
         @Override
-        public void received(int bytes) {
+        public void onRequestReceived(int bytes) {
             traced.add("in " + bytes);
         }
 
         @Override
-        public void sent(int bytes) {
+        public void onResponseSent(int bytes) {
             traced.add("out " + bytes);
         }
 
         @Override
-        public void ended(Status status) {
+        public void onCallEnded(Status status) {
             traced.add("end " + status.getCode());
         }
     }
@@ -126,7 +127,8 @@ abstract class OpenCalls {
                                 Methods.echo(MethodType.BIDI_STREAMING)),
                         _ -> new Tracer(),
                         MESSAGE_BYTES_MAX);
-        return TestClient.greeted(TestClient.LENIENT, new GrpcRequests(methods, "client", null));
+        return TestClient.greeted(
+                TestClient.LENIENT, new GrpcRequestHandler(methods, "client", null));
     }
 
     private ServedMethod recording(MethodType type) {

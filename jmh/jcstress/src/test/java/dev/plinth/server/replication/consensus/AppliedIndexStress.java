@@ -36,7 +36,7 @@ public class AppliedIndexStress {
     /** A read. */
     @Actor
     public void read() {
-        applied.await(
+        applied.whenReached(
                 1,
                 Long.MAX_VALUE,
                 EtcdError.TIMEOUT,

@@ -3,7 +3,7 @@ package dev.plinth.server.backup.libraries;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.server.backup.archive.S3Location;
-import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import dev.plinth.server.backup.archive.S3Location.AccessKey;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,17 +16,17 @@ import software.amazon.awssdk.profiles.ProfileFile;
 /** Provides the access key that signs the next request to S3. Any thread. */
 interface AccessKeys {
     /** Returns the key to use now. May block while it asks a service. */
-    GivenKey current() throws IOException;
+    AccessKey current() throws IOException;
 
     /**
      * Creates the provider for a source of credentials. It fails if a file of the source is
      * unusable, and makes no request.
      */
     static AccessKeys of(
-            S3Location.Credentials source, HttpClientFactory connections, InstantSource clock)
+            S3Location.Credentials source, HttpConnectionFactory connections, InstantSource clock)
             throws IOException {
         return switch (source) {
-            case GivenKey given -> () -> given;
+            case AccessKey given -> () -> given;
             case S3Location.KeyInFile(Path file, String profile) -> {
                 // Read the file once now, to fail early.
                 var _ = read(file, profile);
@@ -34,12 +34,13 @@ interface AccessKeys {
                 yield () -> read(file, profile);
             }
             case S3Location.KeyService service ->
-                    new RenewedKeys(new KeyRequests(service, connections)::fetch, clock);
+                    new RenewingAccessKeys(
+                            new TemporaryKeyFetcher(service, connections)::fetch, clock);
         };
     }
 
-    private static GivenKey read(Path file, String profile) throws IOException {
-        byte[] text = SmallFiles.text(file).getBytes(UTF_8);
+    private static AccessKey read(Path file, String profile) throws IOException {
+        byte[] text = SmallFiles.readText(file).getBytes(UTF_8);
         Map<String, String> values;
         try {
             values =
@@ -64,6 +65,6 @@ interface AccessKeys {
                     "%s: expected aws_access_key_id and aws_secret_access_key below [%s]"
                             .formatted(file, profile));
         }
-        return new GivenKey(id, secret, values.getOrDefault("aws_session_token", ""));
+        return new AccessKey(id, secret, values.getOrDefault("aws_session_token", ""));
     }
 }

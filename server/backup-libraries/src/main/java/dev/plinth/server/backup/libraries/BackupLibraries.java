@@ -27,17 +27,19 @@ public final class BackupLibraries implements Libraries {
     }
 
     @Override
-    public int compress(byte[] plain, int length, byte[] out, int at) {
-        return compressor.compress(plain, 0, length, out, at, out.length - at);
+    public int compress(byte[] plain, int length, byte[] out, int outOffset) {
+        return compressor.compress(plain, 0, length, out, outOffset, out.length - outOffset);
     }
 
     @Override
-    public byte[] decompress(byte[] frame, int length) throws IOException {
-        byte[] plain = new byte[length];
+    public byte[] decompress(byte[] frame, int plainLength) throws IOException {
+        byte[] plain = new byte[plainLength];
         try {
-            int found = new ZstdDecompressor().decompress(frame, 0, frame.length, plain, 0, length);
-            if (found != length) {
-                throw new IOException("expected " + length + " bytes, found " + found);
+            int found =
+                    new ZstdDecompressor()
+                            .decompress(frame, 0, frame.length, plain, 0, plainLength);
+            if (found != plainLength) {
+                throw new IOException("expected " + plainLength + " bytes, found " + found);
             }
             return plain;
         } catch (RuntimeException e) {
@@ -50,14 +52,15 @@ public final class BackupLibraries implements Libraries {
         Aead aead = new AesGcmJce(key);
         return new Cipher() {
             @Override
-            public byte[] encrypt(byte[] plain, byte[] context) throws GeneralSecurityException {
-                return aead.encrypt(plain, context);
+            public byte[] encrypt(byte[] plain, byte[] associatedData)
+                    throws GeneralSecurityException {
+                return aead.encrypt(plain, associatedData);
             }
 
             @Override
-            public byte[] decrypt(byte[] encrypted, byte[] context)
+            public byte[] decrypt(byte[] encrypted, byte[] associatedData)
                     throws GeneralSecurityException {
-                return aead.decrypt(encrypted, context);
+                return aead.decrypt(encrypted, associatedData);
             }
         };
     }

@@ -17,30 +17,31 @@ import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 /**
  * Tells the AWS SDK where the bucket is, if the backup's URL has an endpoint. The SDK's own rules
  * accept no underscore in a host, and silently put some buckets' names into the path instead of the
- * host. Any thread.
+ * host. If the endpoint leaves two possible addresses, {@link #discover} asks the server which one
+ * is the bucket. Any thread.
  */
 final class BucketAddress implements S3EndpointProvider {
     private final S3Location location;
 
     /**
-     * The addresses at which the bucket may be: below the endpoint, and the endpoint itself if it
-     * seems to name the bucket already.
+     * The addresses at which the bucket may be. The first is the endpoint with the bucket's name
+     * added. If the endpoint seems to contain that name already, the endpoint itself is the second.
      */
-    private final List<S3Endpoint> places;
+    private final List<S3Endpoint> candidates;
 
-    /** The bucket's address; null until {@link #find} has chosen between two places. */
+    /** The bucket's address; null until {@link #discover} has chosen between two candidates. */
     private volatile @Nullable S3Endpoint chosen;
 
     BucketAddress(S3Location location, S3Endpoint endpoint) {
         this.location = location;
-        this.places = endpoint.placesOf(location.bucket(), location.style());
-        this.chosen = places.size() == 1 ? places.getFirst() : null;
+        this.candidates = endpoint.bucketCandidates(location.bucket(), location.style());
+        this.chosen = candidates.size() == 1 ? candidates.getFirst() : null;
     }
 
     @Override
     public CompletableFuture<Endpoint> resolveEndpoint(S3EndpointParams parameters) {
         S3Endpoint place = chosen;
-        return resolve(place == null ? places.getFirst() : place, parameters);
+        return resolve(place == null ? candidates.getFirst() : place, parameters);
     }
 
     /**
@@ -58,16 +59,17 @@ final class BucketAddress implements S3EndpointProvider {
     }
 
     /**
-     * If there are two places, asks the server which one is the bucket. Call this before a request.
+     * If there are two candidates, asks the server which one is the bucket. Call this before a
+     * request.
      */
-    void find(S3Client client) {
+    void discover(S3Client client) {
         if (chosen != null) {
             return;
         }
         RuntimeException failure = null;
         try {
-            if (location.bucket().equals(list(client, places.getFirst()).name())) {
-                chosen = places.getFirst();
+            if (location.bucket().equals(list(client, candidates.getFirst()).name())) {
+                chosen = candidates.getFirst();
                 return;
             }
         } catch (RuntimeException e) {
@@ -76,11 +78,13 @@ final class BucketAddress implements S3EndpointProvider {
         try {
             // Only a bucket's listing has the field IsTruncated. A server's root responds with a
             // list of its buckets, which lacks it.
-            if (list(client, places.getLast()).isTruncated() != null) {
-                chosen = places.getLast();
+            if (list(client, candidates.getLast()).isTruncated() != null) {
+                chosen = candidates.getLast();
                 return;
             }
         } catch (RuntimeException e) {
+            // NoSuchKey only says that the first candidate is no bucket, so report the second error
+            // instead.
             failure = failure instanceof NoSuchKeyException ? e : failure;
         }
         if (failure != null) {
@@ -88,21 +92,24 @@ final class BucketAddress implements S3EndpointProvider {
             // object.
             throw new IllegalStateException(
                     "found the bucket neither at %s nor at %s: %s"
-                            .formatted(places.getFirst(), places.getLast(), failure.getMessage()),
+                            .formatted(
+                                    candidates.getFirst(),
+                                    candidates.getLast(),
+                                    failure.getMessage()),
                     failure);
         }
-        chosen = places.getFirst();
+        chosen = candidates.getFirst();
     }
 
     private ListObjectsV2Response list(S3Client client, S3Endpoint place) {
-        S3EndpointProvider there = parameters -> resolve(place, parameters);
+        S3EndpointProvider fixedProvider = parameters -> resolve(place, parameters);
         return client.listObjectsV2(
                 ListObjectsV2Request.builder()
                         .bucket(location.bucket())
                         .prefix(location.prefix())
                         .delimiter("/")
                         .maxKeys(1)
-                        .overrideConfiguration(request -> request.endpointProvider(there))
+                        .overrideConfiguration(request -> request.endpointProvider(fixedProvider))
                         .build());
     }
 }

@@ -25,8 +25,8 @@ final class S3Errors {
     private S3Errors() {}
 
     /**
-     * Returns the message, with the secrets hidden. Servers repeat parts of a request in their
-     * errors, and Java repeats an invalid header.
+     * Returns the message, with the secrets hidden. An error may contain secrets because servers
+     * quote parts of a request, and Java quotes an invalid header.
      */
     static String text(Throwable error, Collection<String> secrets) {
         String text = Failures.reason(error);

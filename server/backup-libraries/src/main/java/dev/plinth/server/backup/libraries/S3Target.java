@@ -30,21 +30,24 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * lists at most 1,000 names, so a listing may take several requests.
  */
 final class S3Target implements Target {
-    private final S3Clients clients;
+    private final LazyS3Client clients;
     private final String bucket;
     private final String prefix;
 
     /**
-     * The cache of {@link #hasObjects}: top-level folders that had an object, and in which this
-     * target has deleted nothing since.
+     * The cache of {@link #hasObjects}: the top-level folders that are known to have an object.
+     * Deleting an object removes its folder from this set.
      */
-    private final Set<String> foldersInUse = ConcurrentHashMap.newKeySet();
+    private final Set<String> nonEmptyFolders = ConcurrentHashMap.newKeySet();
 
     S3Target(S3Location location) throws IOException {
-        this(new S3Clients(location, InstantSource.system()), location.bucket(), location.prefix());
+        this(
+                new LazyS3Client(location, InstantSource.system()),
+                location.bucket(),
+                location.prefix());
     }
 
-    private S3Target(S3Clients clients, String bucket, String prefix) {
+    private S3Target(LazyS3Client clients, String bucket, String prefix) {
         this.clients = clients;
         this.bucket = bucket;
         this.prefix = prefix;
@@ -107,10 +110,10 @@ final class S3Target implements Target {
 
     @Override
     public List<Item> list(String folder, String after, int max) throws IOException {
-        String start = prefix + folder + "/";
-        ListObjectsV2Request.Builder request = listing(start);
+        String folderPrefix = prefix + folder + "/";
+        ListObjectsV2Request.Builder request = listing(folderPrefix);
         if (!after.isEmpty()) {
-            request.startAfter(start + after);
+            request.startAfter(folderPrefix + after);
         }
         return call(
                 folder,
@@ -120,7 +123,10 @@ final class S3Target implements Target {
                             s3.listObjectsV2Paginator(request.build()).contents().iterator();
                     while (items.size() < max && objects.hasNext()) {
                         S3Object object = objects.next();
-                        items.add(new Item(object.key().substring(start.length()), object.size()));
+                        items.add(
+                                new Item(
+                                        object.key().substring(folderPrefix.length()),
+                                        object.size()));
                     }
                     return items;
                 });
@@ -144,33 +150,34 @@ final class S3Target implements Target {
      * whose objects are all deleted.
      */
     private boolean hasObjects(S3Client s3, String folder) {
-        if (foldersInUse.contains(folder)) {
+        if (nonEmptyFolders.contains(folder)) {
             return true;
         }
-        String start = prefix + folder + "/";
+        String folderPrefix = prefix + folder + "/";
         for (ListObjectsV2Response page :
-                s3.listObjectsV2Paginator(list -> list.bucket(bucket).prefix(start).maxKeys(1))) {
+                s3.listObjectsV2Paginator(
+                        list -> list.bucket(bucket).prefix(folderPrefix).maxKeys(1))) {
             if (!page.contents().isEmpty() || !page.commonPrefixes().isEmpty()) {
-                foldersInUse.add(folder);
+                nonEmptyFolders.add(folder);
                 return true;
             }
         }
         return false;
     }
 
-    private ListObjectsV2Request.Builder listing(String start) {
-        return ListObjectsV2Request.builder().bucket(bucket).prefix(start).delimiter("/");
+    private ListObjectsV2Request.Builder listing(String keyPrefix) {
+        return ListObjectsV2Request.builder().bucket(bucket).prefix(keyPrefix).delimiter("/");
     }
 
     @Override
     public void delete(String name) throws IOException {
         var _ = call(name, s3 -> s3.deleteObject(one -> one.bucket(bucket).key(prefix + name)));
-        foldersInUse.remove(name.split("/", 2)[0]);
+        nonEmptyFolders.remove(name.split("/", 2)[0]);
     }
 
     private <T> T call(String name, Function<S3Client, T> request) throws IOException {
         try {
-            return request.apply(clients.ready());
+            return request.apply(clients.readyClient());
         } catch (RuntimeException e) {
             // Leave out the cause, because its message may contain secrets.
             throw new IOException(url(name) + ": " + clients.explain(e));

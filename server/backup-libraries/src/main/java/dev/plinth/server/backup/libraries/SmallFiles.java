@@ -11,7 +11,7 @@ import java.nio.file.Path;
 final class SmallFiles {
     private SmallFiles() {}
 
-    static byte[] bytes(Path file) throws IOException {
+    static byte[] readBytes(Path file) throws IOException {
         try {
             return Files.readAllBytes(file);
         } catch (IOException e) {
@@ -20,7 +20,7 @@ final class SmallFiles {
     }
 
     /** Returns a file's text without a byte order mark. */
-    static String text(Path file) throws IOException {
-        return new String(bytes(file), UTF_8).replace("\uFEFF", "");
+    static String readText(Path file) throws IOException {
+        return new String(readBytes(file), UTF_8).replace("\uFEFF", "");
     }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.backup.archive.BackupUrl;
 import dev.plinth.server.backup.archive.S3Location;
-import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import dev.plinth.server.backup.archive.S3Location.AccessKey;
 import dev.plinth.server.backup.libraries.MockService.Response;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Keys of roles. Each service is a mock on loopback, whose address a variable gives. */
 class AccessKeysTest {
     private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
-    private static final GivenKey KEY = new GivenKey("id", "secret-sesame", "token-sesame");
+    private static final AccessKey KEY = new AccessKey("id", "secret-sesame", "token-sesame");
     private static final String JSON =
             """
             {"Code": "Success", "AccessKeyId": "id", "SecretAccessKey": "secret-sesame",
@@ -64,7 +64,7 @@ class AccessKeysTest {
     }
 
     private S3Location location(String parameter) throws IOException {
-        return BackupUrl.s3("s3://b?endpoint=" + service.url() + "&" + parameter, environment);
+        return BackupUrl.parseS3("s3://b?endpoint=" + service.url() + "&" + parameter, environment);
     }
 
     private AccessKeys keys(String parameter) throws IOException {
@@ -73,7 +73,8 @@ class AccessKeysTest {
         if (location.credentials() instanceof S3Location.KeyService chosen) {
             assertThat(chosen.url().toString()).startsWith(service.url());
         }
-        HttpClientFactory connections = new HttpClientFactory(location.proxies(), location.trust());
+        HttpConnectionFactory connections =
+                new HttpConnectionFactory(location.proxies(), location.trust());
         return AccessKeys.of(location.credentials(), connections, () -> now);
     }
 
@@ -83,7 +84,7 @@ class AccessKeysTest {
                 .hasMessageStartingWith("no credentials")
                 .hasMessageEndingWith("add credentials=web-identity");
         environment.putAll(Map.of("AWS_ACCESS_KEY_ID", "fixed", "AWS_SECRET_ACCESS_KEY", "key"));
-        assertThat(keys("").current()).isEqualTo(new GivenKey("fixed", "key", ""));
+        assertThat(keys("").current()).isEqualTo(new AccessKey("fixed", "key", ""));
         assertThat(service.requests).isEmpty();
     }
 

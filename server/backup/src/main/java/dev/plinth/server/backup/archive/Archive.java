@@ -19,24 +19,27 @@ import org.jspecify.annotations.Nullable;
  * each writing thread needs its own instance.
  *
  * <p>A <em>segment</em> is a folder with the objects of one cluster, and has a <em>label</em> that
- * describes it. A <em>copy</em> of the whole database consists of <em>parts</em>, and a
- * <em>draft</em> describes a copy in progress. A <em>delta</em> has the changes of consecutive log
- * entries. {@link SegmentListing} joins segments into histories.
+ * describes it. {@link SegmentListing} joins segments into histories. A <em>delta</em> has the
+ * changes of consecutive log entries.
+ *
+ * <p>A <em>copy</em> of the whole database consists of <em>parts</em>, and a <em>draft</em>
+ * describes a copy in progress. A <em>run</em> is a series of parts with one ID. A copy has several
+ * runs if it was interrupted and <em>resumed</em>.
  */
 public final class Archive {
     /** The folder with the backups of keyspaces. No segment has such a name. */
     public static final String KEYSPACES = "keyspaces";
 
     private static final Pattern PART = Pattern.compile("(" + Ids.ID + ")_\\d{6}");
-    private static final int ALL = Integer.MAX_VALUE;
+    private static final int NO_LIMIT = Integer.MAX_VALUE;
     private static final Gson JSON = new Gson();
 
     /**
      * A stored part, whether or not its copy is complete.
      *
-     * @param run the ID of the {@link Copy.Run} that it belongs to
+     * @param runId the ID of the {@link Copy.Run} that it belongs to
      */
-    public record Part(String name, String run, long bytes) {}
+    public record Part(String name, String runId, long bytes) {}
 
     /**
      * An iterator over deltas, in the order of their last entries. It lists the target page by
@@ -106,8 +109,8 @@ public final class Archive {
         return keyIds.contains(id);
     }
 
-    /** Makes a name for a new segment. Nothing is stored yet. */
-    public String newSegment(long millis, RandomGenerator random) {
+    /** Makes a name for a new segment, without storing anything. */
+    public String newSegmentName(long millis, RandomGenerator random) {
         return Ids.make(millis, random) + (keyId().isEmpty() ? "" : Ids.ENCRYPTED);
     }
 
@@ -122,23 +125,24 @@ public final class Archive {
      * @throws BadObjectException if it is damaged
      */
     public @Nullable SegmentLabel label(String segment) throws IOException {
-        return readJson(SegmentLabel.name(segment), SegmentLabel.class);
+        return readJson(SegmentLabel.objectName(segment), SegmentLabel.class);
     }
 
     /** The complete copies of a segment, oldest first. */
     public List<Copy> copies(String segment) throws IOException {
         List<Copy> copies = new ArrayList<>();
-        for (Target.Item item : target.list(segment + Copy.FOLDER, /* after= */ "", ALL)) {
+        for (Target.Item item : target.list(segment + Copy.FOLDER, /* after= */ "", NO_LIMIT)) {
             Copy copy = Copy.of(segment, item);
             if (copy != null && item.name().endsWith(Copy.RESUMED)) {
-                // The object of a resumed copy lists the earlier parts, in the form of a draft. The
-                // parsed copy does not know them yet, so its name lacks the suffix.
-                CopyDraft draft = intactDraft(copy.name() + Copy.RESUMED);
+                // The object of a resumed copy lists the earlier runs, in the form of a draft.
+                // Copy.of has parsed only the object's name, so copy has no earlier runs yet, and
+                // copy.name() lacks the suffix.
+                CopyDraft draft = readDraftIfIntact(copy.name() + Copy.RESUMED);
                 copy =
                         draft == null
                                 ? null
                                 : new Copy(
-                                        copy.start(), copy.ready(), copy.last(), draft.earlier());
+                                        copy.start(), copy.end(), copy.lastRun(), draft.earlier());
             }
             if (copy != null) {
                 copies.add(copy);
@@ -148,8 +152,8 @@ public final class Archive {
     }
 
     /** The IDs of the copies in a segment that have a draft, whether they were finished or not. */
-    public List<String> drafts(String segment) throws IOException {
-        return target.list(segment + CopyDraft.FOLDER, /* after= */ "", ALL).stream()
+    public List<String> draftIds(String segment) throws IOException {
+        return target.list(segment + CopyDraft.FOLDER, /* after= */ "", NO_LIMIT).stream()
                 .map(Target.Item::name)
                 .filter(Ids.COPY.asMatchPredicate())
                 .toList();
@@ -157,10 +161,10 @@ public final class Archive {
 
     /** Reads the draft of a copy; null if it is missing or damaged. */
     public @Nullable CopyDraft draft(String segment, String id) throws IOException {
-        return intactDraft(CopyDraft.name(segment, id));
+        return readDraftIfIntact(CopyDraft.objectName(segment, id));
     }
 
-    private @Nullable CopyDraft intactDraft(String name) throws IOException {
+    private @Nullable CopyDraft readDraftIfIntact(String name) throws IOException {
         try {
             return readJson(name, CopyDraft.class);
         } catch (BadObjectException _) {
@@ -171,7 +175,7 @@ public final class Archive {
     public List<Part> parts(String segment) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;
         List<Part> parts = new ArrayList<>();
-        for (Target.Item item : target.list(folder, /* after= */ "", ALL)) {
+        for (Target.Item item : target.list(folder, /* after= */ "", NO_LIMIT)) {
             Matcher name = PART.matcher(item.name());
             if (name.matches()) {
                 parts.add(new Part(folder + "/" + item.name(), name.group(1), item.bytes()));
@@ -194,15 +198,15 @@ public final class Archive {
     }
 
     /** Counts the stored parts with this ID, from number 0 up to the first that is missing. */
-    public Copy.Run stored(String segment, String id) throws IOException {
+    public Copy.Run storedRun(String segment, String id) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;
-        Copy.Run naming = new Copy.Run(segment, id, /* parts= */ 0);
+        Copy.Run emptyRun = new Copy.Run(segment, id, /* parts= */ 0);
         Listing items = new Listing(target, folder, id);
         int count = 0;
         for (Target.Item item = items.next();
                 item != null && item.name().startsWith(id);
                 item = items.next()) {
-            count += naming.partName(count).equals(folder + "/" + item.name()) ? 1 : 0;
+            count += emptyRun.partName(count).equals(folder + "/" + item.name()) ? 1 : 0;
         }
         return new Copy.Run(segment, id, count);
     }
@@ -210,7 +214,7 @@ public final class Archive {
     /** Whether the target lists all parts of a copy. */
     public boolean hasAllParts(Copy copy) throws IOException {
         for (Copy.Run run : copy.runs()) {
-            if (stored(run.segment(), run.id()).parts() < run.parts()) {
+            if (storedRun(run.segment(), run.id()).parts() < run.parts()) {
                 return false;
             }
         }
@@ -219,7 +223,7 @@ public final class Archive {
 
     /** The deltas that end at or after an index. */
     public Deltas deltas(String segment, long fromIndex) {
-        Listing items = new Listing(target, segment + Delta.FOLDER, Moment.digits(fromIndex));
+        Listing items = new Listing(target, segment + Delta.FOLDER, Moment.paddedIndex(fromIndex));
         return () -> {
             for (Target.Item item = items.next(); item != null; item = items.next()) {
                 Delta delta = Delta.of(segment, item);
@@ -234,7 +238,7 @@ public final class Archive {
     /** The delta that ends last; null if none ends at or after the index. */
     @Nullable Delta lastDelta(String segment, long fromIndex) throws IOException {
         Target.Item last =
-                target.last(segment + Delta.FOLDER, Moment.digits(fromIndex), Delta::isName);
+                target.last(segment + Delta.FOLDER, Moment.paddedIndex(fromIndex), Delta::isName);
         return last == null ? null : Delta.of(segment, last);
     }
 
@@ -245,26 +249,26 @@ public final class Archive {
 
     /** Stores the label of a segment, and returns its stored size. */
     public int write(String segment, SegmentLabel label) throws IOException {
-        return writeJson(SegmentLabel.name(segment), label);
+        return writeJson(SegmentLabel.objectName(segment), label);
     }
 
     /** Stores a draft, and returns its stored size. */
     public int write(CopyDraft draft) throws IOException {
-        return writeJson(CopyDraft.name(draft.segment(), draft.id()), draft);
+        return writeJson(CopyDraft.objectName(draft.segment(), draft.id()), draft);
     }
 
     /**
-     * Stores the object that marks a copy as complete, and returns its stored size. Its name
-     * describes the copy, so it has no content unless the copy was resumed. Then it lists the
-     * earlier parts, in the form of a draft.
+     * Stores the object that marks a copy as complete, and returns its stored size. The object's
+     * name describes the copy, so the object is usually empty. For a resumed copy, it lists the
+     * earlier runs, in the form of a draft.
      */
     public int write(Copy copy) throws IOException {
-        Copy.Run last = copy.last();
-        return copy.earlier().isEmpty()
+        Copy.Run last = copy.lastRun();
+        return copy.earlierRuns().isEmpty()
                 ? write(copy.name(), new Chunk(new byte[0], 0))
                 : writeJson(
                         copy.name(),
-                        new CopyDraft(last.segment(), last.id(), copy.start(), copy.earlier()));
+                        new CopyDraft(last.segment(), last.id(), copy.start(), copy.earlierRuns()));
     }
 
     private int writeJson(String name, Record value) throws IOException {

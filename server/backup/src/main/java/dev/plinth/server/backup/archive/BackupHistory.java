@@ -21,24 +21,26 @@ public final class BackupHistory {
      */
     public record Stretch(Segment segment, @Nullable Moment limit) {
         /** Whether the entry with this index is not beyond the limit. */
-        public boolean reaches(long index) {
+        public boolean isWithinLimit(long index) {
             return limit == null || index <= limit.index();
         }
 
         /** The copies that belong to the history, oldest first. */
         public List<Copy> copies() throws IOException {
-            return segment.copies().stream().filter(copy -> reaches(copy.ready().index())).toList();
+            return segment.copies().stream()
+                    .filter(copy -> isWithinLimit(copy.end().index()))
+                    .toList();
         }
     }
 
     /**
-     * A delta within a history.
+     * The part of a delta that belongs to a history.
      *
      * @param last the delta's last entry that belongs to the history
      */
-    public record Link(Delta delta, Moment last) {
+    public record ClippedDelta(Delta delta, Moment last) {
         /** Whether the delta has the changes right after a moment. */
-        public boolean continues(Moment at) {
+        public boolean continuesFrom(Moment at) {
             Moment after = delta.after();
             return last.index() > at.index()
                     && (after.index() < at.index() || after.isSameEntry(at));
@@ -46,22 +48,22 @@ public final class BackupHistory {
     }
 
     /**
-     * An iterator over the links of the history: segment by segment, and within a segment in the
+     * An iterator over the deltas of the history: segment by segment, and within a segment in the
      * order of their last entries. It lists the target page by page.
      */
-    public final class Links {
+    public final class ClippedDeltas {
         private final Iterator<Stretch> stretches;
         private final long afterIndex;
         private Archive.Deltas deltas = () -> null;
         private @Nullable Moment limit;
 
-        private Links(long afterIndex) throws IOException {
-            this.stretches = since(afterIndex).iterator();
+        private ClippedDeltas(long afterIndex) throws IOException {
+            this.stretches = stretchesAfter(afterIndex).iterator();
             this.afterIndex = afterIndex;
         }
 
-        /** Returns the next link; null after the last one. */
-        public @Nullable Link next() throws IOException {
+        /** Returns the next delta; null after the last one. */
+        public @Nullable ClippedDelta next() throws IOException {
             while (true) {
                 Delta delta = deltas.next();
                 if (delta == null) {
@@ -72,10 +74,10 @@ public final class BackupHistory {
                     limit = stretch.limit();
                     deltas = archive.deltas(stretch.segment().name(), afterIndex + 1);
                 } else if (limit == null || delta.last().index() <= limit.index()) {
-                    return new Link(delta, delta.last());
+                    return new ClippedDelta(delta, delta.last());
                 } else if (delta.after().index() < limit.index()) {
                     // The delta reaches beyond the stretch, so only its beginning counts.
-                    return new Link(delta, limit);
+                    return new ClippedDelta(delta, limit);
                 }
             }
         }
@@ -83,16 +85,16 @@ public final class BackupHistory {
 
     private final SegmentListing listing;
     private final Archive archive;
-    private final Segment last;
+    private final Segment lastSegment;
 
-    BackupHistory(SegmentListing listing, Archive archive, Segment last) {
+    BackupHistory(SegmentListing listing, Archive archive, Segment lastSegment) {
         this.listing = listing;
         this.archive = archive;
-        this.last = last;
+        this.lastSegment = lastSegment;
     }
 
-    public Segment last() {
-        return last;
+    public Segment lastSegment() {
+        return lastSegment;
     }
 
     /**
@@ -100,24 +102,24 @@ public final class BackupHistory {
      * deleted. A cluster that was started from cloned data directories has the same name.
      */
     public String name() {
-        SegmentLabel label = last.label();
-        return label == null ? last.name() : label.history();
+        SegmentLabel label = lastSegment.label();
+        return label == null ? lastSegment.name() : label.history();
     }
 
     /** All stretches, oldest first. */
     public List<Stretch> stretches() throws IOException {
-        return since(-1);
+        return stretchesAfter(-1);
     }
 
     /** The stretches with the changes after an index, oldest first. */
-    public List<Stretch> since(long index) throws IOException {
-        List<Stretch> found = newest();
-        while (startIndex(found.getFirst()) > index && addParent(found)) {}
+    public List<Stretch> stretchesAfter(long index) throws IOException {
+        List<Stretch> found = listWithLastStretch();
+        while (startIndex(found.getFirst()) > index && prependParent(found)) {}
         return found;
     }
 
-    private List<Stretch> newest() {
-        return new ArrayList<>(List.of(new Stretch(last, /* limit= */ null)));
+    private List<Stretch> listWithLastStretch() {
+        return new ArrayList<>(List.of(new Stretch(lastSegment, /* limit= */ null)));
     }
 
     private static long startIndex(Stretch stretch) {
@@ -129,7 +131,7 @@ public final class BackupHistory {
      * Inserts the preceding stretch at the front of {@code found}. Returns false if there is none,
      * or if the labels form a cycle.
      */
-    private boolean addParent(List<Stretch> found) throws IOException {
+    private boolean prependParent(List<Stretch> found) throws IOException {
         SegmentLabel label = found.getFirst().segment().label();
         String parent = label == null ? null : label.parent();
         if (label == null
@@ -152,14 +154,14 @@ public final class BackupHistory {
 
     /** The copies of the newest segment that has any, oldest first. */
     public List<Copy> latestCopies() throws IOException {
-        List<Stretch> found = newest();
-        while (found.getFirst().copies().isEmpty() && addParent(found)) {}
+        List<Stretch> found = listWithLastStretch();
+        while (found.getFirst().copies().isEmpty() && prependParent(found)) {}
         return found.getFirst().copies();
     }
 
     /** The deltas with changes after an index. */
-    public Links links(long afterIndex) throws IOException {
-        return new Links(afterIndex);
+    public ClippedDeltas deltasAfter(long afterIndex) throws IOException {
+        return new ClippedDeltas(afterIndex);
     }
 
     /**
@@ -168,12 +170,12 @@ public final class BackupHistory {
      *
      * @param isUsable is asked about each delta that would lead further
      */
-    public Moment follow(Moment from, Predicate<Delta> isUsable) throws IOException {
+    public Moment lastReachable(Moment from, Predicate<Delta> isUsable) throws IOException {
         Moment at = from;
-        Links links = links(from.index());
-        for (Link link = links.next(); link != null; link = links.next()) {
-            if (link.continues(at) && isUsable.test(link.delta())) {
-                at = link.last();
+        ClippedDeltas deltas = deltasAfter(from.index());
+        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
+            if (clipped.continuesFrom(at) && isUsable.test(clipped.delta())) {
+                at = clipped.last();
             }
         }
         return at;
@@ -184,18 +186,18 @@ public final class BackupHistory {
      * false if that is damaged or needs another key.
      */
     public boolean contains(Moment wanted) throws IOException {
-        if (wanted.index() > last.endIndex()) {
+        if (wanted.index() > lastSegment.endIndex()) {
             return false;
         }
-        Links links = links(wanted.index() - 1);
-        Link link = links.next();
-        if (link == null || link.delta().after().index() > wanted.index()) {
+        ClippedDeltas deltas = deltasAfter(wanted.index() - 1);
+        ClippedDelta clipped = deltas.next();
+        if (clipped == null || clipped.delta().after().index() > wanted.index()) {
             return false;
         }
-        if (link.last().isSameEntry(wanted) || link.delta().after().isSameEntry(wanted)) {
+        if (clipped.last().isSameEntry(wanted) || clipped.delta().after().isSameEntry(wanted)) {
             return true;
         }
-        String name = link.delta().name();
+        String name = clipped.delta().name();
         try {
             return RecordFormat.entries(name, archive.read(name)).stream()
                     .anyMatch(entry -> entry.moment().isSameEntry(wanted));

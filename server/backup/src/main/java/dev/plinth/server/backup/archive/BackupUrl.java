@@ -24,9 +24,11 @@ public final class BackupUrl {
     /**
      * Opens a target.
      *
-     * @param environment has the AWS and proxy variables, for what an S3 URL does not say
-     * @param reserve the space that a directory leaves free if it is on the member's file system
-     * @throws IOException with what is wrong; the message has no secrets
+     * @param environment the AWS and proxy variables, which supply the settings that an S3 URL
+     *     lacks
+     * @param reserve the disk space to leave free if the target is a directory on the member's file
+     *     system
+     * @throws IOException if the URL or its settings are invalid; the message has no secrets
      */
     public static Target open(
             String url,
@@ -35,7 +37,7 @@ public final class BackupUrl {
             FileTarget.Reserve reserve)
             throws IOException {
         if (url.regionMatches(true, 0, S3, 0, S3.length())) {
-            return libraries.s3(s3(url, environment));
+            return libraries.s3(parseS3(url, environment));
         }
         if (!url.regionMatches(true, 0, FILE + "/", 0, FILE.length() + 1)) {
             throw new IOException(
@@ -44,7 +46,7 @@ public final class BackupUrl {
         try {
             String path = url.substring(FILE.length());
             if (!PathEncoding.hasValidEscapes(path)) {
-                throw new IOException(FileErrors.notUtf8(path));
+                throw new IOException(FileErrors.explainNotUtf8(path));
             }
             return new FileTarget(Path.of(PathEncoding.decode(path)), reserve);
         } catch (InvalidPathException e) {
@@ -53,24 +55,27 @@ public final class BackupUrl {
     }
 
     /** Parses a URL that starts with {@code s3://}. */
-    public static S3Location s3(String url, Map<String, String> environment) throws IOException {
+    public static S3Location parseS3(String url, Map<String, String> environment)
+            throws IOException {
         String[] pathAndQuery = url.substring(S3.length()).split("\\?", 2);
-        String[] path = pathAndQuery[0].split("/", 2);
-        if (!BUCKET.matcher(path[0]).matches()) {
+        String[] bucketAndPrefix = pathAndQuery[0].split("/", 2);
+        if (!BUCKET.matcher(bucketAndPrefix[0]).matches()) {
             throw new IOException(
                     "expected the name of a bucket after s3://. The server goes into"
                             + " ?endpoint=URL, and the key into a file or the AWS variables");
         }
         String prefix =
-                path.length == 1 ? "" : PathEncoding.decode(path[1]).replaceAll("^/+|/+$", "");
+                bucketAndPrefix.length == 1
+                        ? ""
+                        : PathEncoding.decode(bucketAndPrefix[1]).replaceAll("^/+|/+$", "");
         S3Settings settings =
                 new S3Settings(pathAndQuery.length == 1 ? "" : pathAndQuery[1], environment);
         String endpointSetting =
-                settings.firstGiven("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
-        S3Endpoint endpoint = endpointSetting.isEmpty() ? null : settings.address(endpointSetting);
+                settings.firstGivenName("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+        S3Endpoint endpoint = endpointSetting.isEmpty() ? null : settings.endpoint(endpointSetting);
         String region = region(settings, endpoint);
         return new S3Location(
-                path[0],
+                bucketAndPrefix[0],
                 prefix.isEmpty() ? "" : prefix + "/",
                 endpoint,
                 style(settings, endpoint),
@@ -81,27 +86,29 @@ public final class BackupUrl {
     }
 
     /**
-     * Chooses the CAs. A CA file normally replaces the system's CAs. But if it comes from {@code
-     * AWS_CA_BUNDLE}, and {@code SSL_CERT_FILE} names the system's CAs, both count, because
-     * machines set these variables for all their programs.
+     * Chooses the CAs. A CA file normally replaces the system's CAs. The exception is a file from
+     * {@code AWS_CA_BUNDLE} while {@code SSL_CERT_FILE} is set too. Then both are trusted, because
+     * such variables are set for the whole machine, and not for this backup.
      */
     private static S3Location.Trust trust(S3Settings settings) throws IOException {
-        String caSetting = settings.firstGiven("ca-file", "AWS_CA_BUNDLE");
+        String caSetting = settings.firstGivenName("ca-file", "AWS_CA_BUNDLE");
         if (caSetting.isEmpty()) {
             return new S3Location.Trust(/* file= */ null, /* includesSystem= */ true);
         }
         return new S3Location.Trust(
                 settings.path(caSetting),
-                !caSetting.equals("ca-file") && !settings.text("SSL_CERT_FILE").isEmpty());
+                !caSetting.equals("ca-file") && !settings.firstValue("SSL_CERT_FILE").isEmpty());
     }
 
     private static String region(S3Settings settings, @Nullable S3Endpoint endpoint)
             throws IOException {
         // The variables often name the region of the machine, not that of the bucket.
-        if (endpoint != null && !endpoint.region().isEmpty() && settings.text("region").isEmpty()) {
+        if (endpoint != null
+                && !endpoint.region().isEmpty()
+                && settings.firstValue("region").isEmpty()) {
             return endpoint.region();
         }
-        String region = settings.text("region", "AWS_REGION", "AWS_DEFAULT_REGION");
+        String region = settings.firstValue("region", "AWS_REGION", "AWS_DEFAULT_REGION");
         if (endpoint != null) {
             return region.isEmpty() ? "us-east-1" : region;
         }
@@ -118,11 +125,11 @@ public final class BackupUrl {
 
     private static S3Location.Style style(S3Settings settings, @Nullable S3Endpoint endpoint)
             throws IOException {
-        return switch (settings.text("style")) {
+        return switch (settings.firstValue("style")) {
             case "" -> S3Location.Style.UNSPECIFIED;
             case "path" -> S3Location.Style.PATH;
             case "host", "virtual" -> {
-                if (endpoint != null && endpoint.isAddress()) {
+                if (endpoint != null && endpoint.isIpAddress()) {
                     throw new IOException(
                             "style=host needs an endpoint with a name, not an address");
                 }

@@ -9,16 +9,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A full copy of the database. It is read while clients write, so it is only complete together with
- * the changes from {@code start} to {@code ready}. Its rows are stored in objects called parts. An
- * object that marks the copy as complete is written after all parts and those changes.
+ * A full copy of the database in the backup. The database is read while clients write, so the copy
+ * is only complete together with the changes from {@code start} to {@code end}. Its rows are stored
+ * in objects called <em>parts</em>. After all parts and those changes, one more object is written,
+ * which marks the copy as complete.
  *
  * @param start the moment before the first part was read
- * @param ready the moment after the last part was read: the first that this copy can restore
- * @param last the parts that were written by the member which finished the copy
- * @param earlier the parts from before it was interrupted, in the order of their writing
+ * @param end the moment after the last part was read: the first that this copy can restore
+ * @param lastRun the parts that were written by the member which finished the copy
+ * @param earlierRuns the parts that were written before the copy was interrupted, oldest first
  */
-public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
+public record Copy(Moment start, Moment end, Run lastRun, List<Run> earlierRuns) {
     static final String FOLDER = "/copies";
     static final String PARTS_FOLDER = "/parts";
 
@@ -32,7 +33,7 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
     private static final Pattern NAME =
             Pattern.compile(
                     "%s_%s_(%s)_(\\d{1,6})(%s)?"
-                            .formatted(Moment.NAME, Moment.NAME, Ids.ID, RESUMED));
+                            .formatted(Moment.NAME_REGEX, Moment.NAME_REGEX, Ids.ID, RESUMED));
 
     /**
      * Parts that one member has written in a row. Whoever resumes a copy begins a run with a new
@@ -58,16 +59,16 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
     public String name() {
         return String.join(
                         "_",
-                        last.segment() + FOLDER + "/" + ready.toName(),
+                        lastRun.segment() + FOLDER + "/" + end.toName(),
                         start.toName(),
-                        last.id(),
-                        Integer.toString(last.parts()))
-                + (earlier.isEmpty() ? "" : RESUMED);
+                        lastRun.id(),
+                        Integer.toString(lastRun.parts()))
+                + (earlierRuns.isEmpty() ? "" : RESUMED);
     }
 
     /** All runs, in the order of their writing. */
     public List<Run> runs() {
-        return Stream.concat(earlier.stream(), Stream.of(last)).toList();
+        return Stream.concat(earlierRuns.stream(), Stream.of(lastRun)).toList();
     }
 
     /**
@@ -90,13 +91,13 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
      */
     static @Nullable Copy of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
-        // The name begins with ready, which is followed by start.
+        // The name has the end first, and then the start.
         return name.matches()
                 ? new Copy(
                         Moment.ofName(name.group(2)),
                         Moment.ofName(name.group(1)),
                         new Run(segment, name.group(3), Integer.parseInt(name.group(4))),
-                        /* earlier= */ List.of())
+                        /* earlierRuns= */ List.of())
                 : null;
     }
 }

@@ -7,9 +7,10 @@ import java.util.Objects;
  * Describes a full copy of the database that is in progress. It is stored in the backup's target,
  * so that the next leader can resume the copy.
  *
- * @param id the ID of the parts that are being written
- * @param start the moment before the first part was read
- * @param earlier the parts from before the interruptions so far, in the order of their writing
+ * @param segment the name of the backup's folder that receives the copy
+ * @param id the ID that the parts of the current attempt share
+ * @param start the store's state before the first part was read
+ * @param earlier the parts that earlier, interrupted attempts have written, oldest first
  */
 public record CopyDraft(String segment, String id, Moment start, List<Copy.Run> earlier) {
     static final String FOLDER = "/drafts";
@@ -22,7 +23,7 @@ public record CopyDraft(String segment, String id, Moment start, List<Copy.Run> 
         earlier = List.copyOf(earlier);
     }
 
-    public static String name(String segment, String id) {
+    public static String objectName(String segment, String id) {
         return segment + FOLDER + "/" + id;
     }
 }

@@ -5,17 +5,19 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An object of the backup with all changes between two moments. Deltas of different members may
- * overlap.
+ * An object of the backup with all changes between two moments. A <em>moment</em> is the store's
+ * state after one log entry. Deltas of different members may overlap.
  *
- * @param after the moment before its first entry
- * @param last its last entry
+ * @param segment the folder of the backup that contains it
+ * @param after its changes begin after this moment
+ * @param last the moment of its last entry
  * @param bytes its stored size; 0 if it is not stored yet
  */
 public record Delta(String segment, Moment after, Moment last, long bytes) {
     static final String FOLDER = "/changes";
 
-    private static final Pattern NAME = Pattern.compile(Moment.NAME + "_" + Moment.NAME);
+    private static final Pattern NAME =
+            Pattern.compile(Moment.NAME_REGEX + "_" + Moment.NAME_REGEX);
 
     /**
      * Returns the object's name. It begins with the last moment, so that deltas are listed in the

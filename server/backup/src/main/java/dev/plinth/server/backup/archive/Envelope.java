@@ -27,13 +27,13 @@ final class Envelope {
     private static final byte VERSION = 1;
     private static final int VERSION_AT = 4;
     private static final int ENCRYPTED_AT = 5;
-    private static final int KEY_AT = 6;
+    private static final int KEY_ID_AT = 6;
     private static final int SIZE_AT = 10;
     private static final int HEADER_BYTES = 14;
     private static final int CRC_BYTES = 4;
 
-    /** The room for what encryption adds, which is more than its nonce and tag need. */
-    private static final int ENCRYPTION_BYTES = 64;
+    /** An upper bound for the bytes that encryption adds: its nonce and tag. */
+    private static final int ENCRYPTION_OVERHEAD_MAX = 64;
 
     /**
      * The highest possible compression ratio: a zstd block takes at least four bytes, and holds at
@@ -61,7 +61,10 @@ final class Envelope {
     Chunk seal(String name, Chunk content) throws IOException {
         int length = content.length();
         int room =
-                HEADER_BYTES + libraries.compressedBytesMax(length) + ENCRYPTION_BYTES + CRC_BYTES;
+                HEADER_BYTES
+                        + libraries.compressedBytesMax(length)
+                        + ENCRYPTION_OVERHEAD_MAX
+                        + CRC_BYTES;
         if (buffer.length < room) {
             buffer = new byte[room + room / 4];
         }
@@ -74,7 +77,7 @@ final class Envelope {
         } else {
             try {
                 byte[] frame = Arrays.copyOfRange(buffer, HEADER_BYTES, end);
-                out.put(key.cipher().encrypt(frame, context(name, buffer)));
+                out.put(key.cipher().encrypt(frame, associatedData(name, buffer)));
             } catch (GeneralSecurityException e) {
                 throw new IOException("cannot encrypt " + name + ": " + e.getMessage(), e);
             }
@@ -108,7 +111,7 @@ final class Envelope {
         }
         byte[] frame = Arrays.copyOfRange(object, HEADER_BYTES, end);
         if (in.get(ENCRYPTED_AT) != 0) {
-            frame = decrypt(name, in.getInt(KEY_AT), frame, context(name, object));
+            frame = decrypt(name, in.getInt(KEY_ID_AT), frame, associatedData(name, object));
         } else if (keys != null) {
             // Otherwise, whoever can write to the target could replace an encrypted object.
             throw new WrongKeyException(name + " is not encrypted, but --key-file is given");
@@ -124,31 +127,32 @@ final class Envelope {
         }
     }
 
-    private byte[] decrypt(String name, int id, byte[] encrypted, byte[] context)
+    private byte[] decrypt(String name, int id, byte[] encrypted, byte[] associatedData)
             throws IOException {
-        String needs = "%s is encrypted with the key %08x".formatted(name, id);
+        String messageStart = "%s is encrypted with the key %08x".formatted(name, id);
         if (keys == null) {
-            throw new WrongKeyException(needs + "; name the file with that key in --key-file");
+            throw new WrongKeyException(
+                    messageStart + "; name the file with that key in --key-file");
         }
         StringJoiner others = new StringJoiner(", ");
         for (KeyFile.Key key : keys.keys()) {
             if (key.id() == id) {
                 try {
-                    return key.cipher().decrypt(encrypted, context);
+                    return key.cipher().decrypt(encrypted, associatedData);
                 } catch (GeneralSecurityException _) {
                     throw new BadObjectException(name, "was changed after it was encrypted");
                 }
             }
             others.add(HexFormat.of().toHexDigits(key.id()));
         }
-        throw new WrongKeyException(needs + ", but " + keys.path() + " only has " + others);
+        throw new WrongKeyException(messageStart + ", but " + keys.path() + " only has " + others);
     }
 
     /**
      * Returns the data that the encryption authenticates without encrypting it: the object's header
      * and name.
      */
-    private static byte[] context(String name, byte[] object) {
+    private static byte[] associatedData(String name, byte[] object) {
         byte[] text = name.getBytes(UTF_8);
         return ByteBuffer.allocate(HEADER_BYTES + text.length)
                 .put(object, 0, HEADER_BYTES)

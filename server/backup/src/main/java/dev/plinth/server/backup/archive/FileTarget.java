@@ -42,9 +42,9 @@ public final class FileTarget implements Target {
      */
     private static final int SYNC_BYTES = 128 << 10;
 
-    private static final FileAttribute<?> OWN_FILE =
+    private static final FileAttribute<?> OWNER_ONLY_FILE =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-    private static final FileAttribute<?> OWN_FOLDER =
+    private static final FileAttribute<?> OWNER_ONLY_FOLDER =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
     /**
@@ -59,17 +59,18 @@ public final class FileTarget implements Target {
         public static final Reserve NONE = new Reserve(List.of(), 0);
 
         /** With less free space than this, keyspaces begin to refuse puts. */
-        private static final long KEYSPACES_BYTES = 2L << 30;
+        private static final long KEYSPACE_FREE_BYTES_MIN = 2L << 30;
 
         /** The space that only the backup of the main store may use. */
-        private static final long MAIN_BYTES = 512L << 20;
+        private static final long MAIN_BACKUP_BYTES = 512L << 20;
 
         /**
-         * Returns the larger reserve for a keyspace. A tenant's backup must stop neither the other
-         * keyspaces nor the main store's backup.
+         * Returns the larger reserve for a keyspace's backup. That backup must leave room for the
+         * writes of other keyspaces, and for the main store's backup.
          */
         Reserve forKeyspace() {
-            return new Reserve(folders, Math.max(bytes, KEYSPACES_BYTES) + MAIN_BYTES);
+            return new Reserve(
+                    folders, Math.max(bytes, KEYSPACE_FREE_BYTES_MIN) + MAIN_BACKUP_BYTES);
         }
     }
 
@@ -85,7 +86,7 @@ public final class FileTarget implements Target {
     private final Function<Path, Space> space;
 
     /** The limit for a keyspace's folder; null for the main store, which may use all the room. */
-    private final @Nullable FolderQuota share;
+    private final @Nullable FolderQuota quota;
 
     private volatile boolean hasDeletedAbandonedFiles;
 
@@ -94,17 +95,18 @@ public final class FileTarget implements Target {
     }
 
     FileTarget(Path root, Reserve reserve, Function<Path, Space> space) {
-        this(root, reserve, space, /* share= */ null);
+        this(root, reserve, space, /* quota= */ null);
     }
 
     private FileTarget(
-            Path root, Reserve reserve, Function<Path, Space> space, @Nullable FolderQuota share) {
+            Path root, Reserve reserve, Function<Path, Space> space, @Nullable FolderQuota quota) {
         this.root = root;
         this.reserve = reserve;
         this.space = space;
-        this.share = share;
+        this.quota = quota;
     }
 
+    /** Returns the target for a keyspace's backup in this subfolder, with its own quota. */
     @Override
     public Target within(String folder) {
         Path inner = root.resolve(folder);
@@ -118,7 +120,7 @@ public final class FileTarget implements Target {
         Path unfinished = root.resolve(UNFINISHED);
         createFolders(unfinished);
         requireRoom(length);
-        Path temporary = Files.createTempFile(unfinished, "", "", OWN_FILE);
+        Path temporary = Files.createTempFile(unfinished, "", "", OWNER_ONLY_FILE);
         try {
             deleteAbandonedFilesOnce(unfinished, Files.getLastModifiedTime(temporary).toInstant());
             write(temporary, data, length);
@@ -141,27 +143,28 @@ public final class FileTarget implements Target {
     }
 
     /**
-     * Fails if the folder shares a file system with the member, and an object would use the
-     * reserve. The folder may also be there by accident, because a volume is not mounted.
+     * Fails if the backup shares a file system with the member, and an object of this length would
+     * use the reserved space. They may share it by accident, for example if the backup's volume is
+     * not mounted.
      */
     private void requireRoom(int length) throws IOException {
         Object device = Files.getAttribute(root, "unix:dev");
-        for (Path own : reserve.folders()) {
-            if (device.equals(Files.getAttribute(own, "unix:dev"))) {
+        for (Path memberFolder : reserve.folders()) {
+            if (device.equals(Files.getAttribute(memberFolder, "unix:dev"))) {
                 Space now = space.apply(root);
-                long kept = Math.min(reserve.bytes(), now.totalBytes() / 4);
-                long room = now.freeBytes() - length - kept;
+                long reservedBytes = Math.min(reserve.bytes(), now.totalBytes() / 4);
+                long room = now.freeBytes() - length - reservedBytes;
                 if (room < 0) {
                     throw new IOException(
                             root
                                     + " is on the same file system as "
-                                    + own
+                                    + memberFolder
                                     + ", and the last "
-                                    + (kept >> 20)
+                                    + (reservedBytes >> 20)
                                     + " MiB there are kept for the member");
                 }
-                if (share != null) {
-                    share.charge(length, room);
+                if (quota != null) {
+                    quota.charge(length, room);
                 }
                 return;
             }
@@ -193,7 +196,7 @@ public final class FileTarget implements Target {
         }
         createFolders(parent);
         try {
-            Files.createDirectory(folder, OWN_FOLDER);
+            Files.createDirectory(folder, OWNER_ONLY_FOLDER);
         } catch (FileAlreadyExistsException _) {
             if (!Files.isDirectory(folder)) {
                 throw new NotDirectoryException(folder.toString());
@@ -217,8 +220,8 @@ public final class FileTarget implements Target {
     public List<Item> list(String folder, String after, int max) throws IOException {
         Path path = root.resolve(folder);
         List<Item> items = new ArrayList<>();
-        // Callers take fewer than max items for the end of the folder. So if files are deleted
-        // meanwhile, list further ones in their place.
+        // A result with fewer than max items tells callers that the folder has no more. So if files
+        // are deleted meanwhile, list further ones in their place.
         for (String from = after; items.size() < max; ) {
             int wanted = max - items.size();
             List<String> names = names(path, from, wanted);

@@ -11,22 +11,23 @@ import java.nio.file.attribute.BasicFileAttributes;
 /**
  * Limits the folder with one keyspace's backup, if the backups are on the member's own file system.
  * The folder may be at most four times as large as the room that is still left for all backups. So
- * the largest folder is refused first, and this class need not know the other folders. Any thread.
+ * as the room shrinks, the largest folder reaches its limit first, and this class need not know the
+ * other folders. Any thread.
  */
 final class FolderQuota {
     /**
      * How many times as large as the remaining room a folder may be. A folder that is alone can
      * thus take four fifths of the room.
      */
-    private static final int TIMES_THE_ROOM = 4;
+    private static final int SIZE_TO_ROOM_RATIO_MAX = 4;
 
     private static final long UNKNOWN = -1;
 
     private final Path folder;
 
     /**
-     * The folder's size. It ignores deletions, so the folder is measured again before a refusal.
-     * Guarded by this.
+     * The folder's size. Deleted files are not subtracted, so the folder is measured again before a
+     * write is refused. Guarded by this.
      */
     private long bytes = UNKNOWN;
 
@@ -41,10 +42,10 @@ final class FolderQuota {
      * @throws ShareExceededException if the folder has used up its share
      */
     synchronized void charge(int length, long roomBytes) throws IOException {
-        if (bytes == UNKNOWN || (bytes + length) / TIMES_THE_ROOM > roomBytes) {
-            bytes = measure();
+        if (bytes == UNKNOWN || (bytes + length) / SIZE_TO_ROOM_RATIO_MAX > roomBytes) {
+            bytes = measureBytes();
         }
-        if ((bytes + length) / TIMES_THE_ROOM > roomBytes) {
+        if ((bytes + length) / SIZE_TO_ROOM_RATIO_MAX > roomBytes) {
             throw new ShareExceededException(
                     folder
                             + " takes "
@@ -57,7 +58,7 @@ final class FolderQuota {
         bytes += length;
     }
 
-    private long measure() throws IOException {
+    private long measureBytes() throws IOException {
         long[] sum = {0};
         // The folder may be a link.
         Files.walkFileTree(

@@ -9,16 +9,16 @@ import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 
 /**
- * Makes and checks the names of a backup's segments and copies: the time of their beginning, and a
- * random number.
+ * Creates and checks the IDs that name a backup's segments (its folders) and its copies of the
+ * database. An ID consists of a start time and a random number.
  */
 public final class Ids {
     /** A regular expression for an ID, such as {@code 20250131T120000Z-0a1b2c3d}. */
     static final String ID = "\\d{8}T\\d{6}Z-[0-9a-f]{8}";
 
     /**
-     * The suffix of the name of an encrypted segment. It is there so that no segment has objects of
-     * both kinds.
+     * The suffix of an encrypted segment's name. It ensures that no segment has both encrypted and
+     * unencrypted objects.
      */
     static final String ENCRYPTED = "-encrypted";
 

@@ -50,7 +50,7 @@ public record KeyFile(Path path, List<Key> keys) {
         for (String line : text.replace("\uFEFF", "").lines().map(String::strip).toList()) {
             lineNumber++;
             if (!line.isEmpty() && !line.startsWith("#")) {
-                keys.add(key(line, path + ", line " + lineNumber, libraries));
+                keys.add(parseKey(line, path + ", line " + lineNumber, libraries));
             }
         }
         if (keys.isEmpty()) {
@@ -59,7 +59,7 @@ public record KeyFile(Path path, List<Key> keys) {
         return new KeyFile(path, List.copyOf(keys));
     }
 
-    private static Key key(String line, String place, Libraries libraries) throws IOException {
+    private static Key parseKey(String line, String place, Libraries libraries) throws IOException {
         byte[] key;
         try {
             key =

@@ -12,8 +12,8 @@ import java.util.ServiceLoader;
  */
 public interface Libraries {
     /**
-     * Authenticated encryption with one key. The context is authenticated too, but is not part of
-     * the result.
+     * Authenticated encryption with one key. The context is the associated data: it is
+     * authenticated too, but is not part of the result.
      */
     interface Cipher {
         byte[] encrypt(byte[] plain, byte[] context) throws GeneralSecurityException;

@@ -8,12 +8,12 @@ import java.util.random.RandomGenerator;
 /**
  * Derives and compares cluster IDs, so that a keyspace can be recognized across restores. A restore
  * gives a keyspace a new cluster ID, but keeps the lower half of the old one. A new keyspace that
- * reuses the name of a deleted one gets an unrelated ID. So the labels of a backup show whose data
- * each history has, without the catalog.
+ * reuses the name of a deleted one gets an unrelated ID. So the cluster IDs that a backup records
+ * show to which keyspace each history belongs, without the catalog.
  */
 public final class Lineage {
     /** The bits of a cluster ID that a restore keeps. */
-    private static final long KEPT = 0xffff_ffffL;
+    private static final long KEPT_BITS = 0xffff_ffffL;
 
     private Lineage() {}
 
@@ -22,7 +22,7 @@ public final class Lineage {
      * clusterId}. The upper half always changes, at random.
      */
     public static long next(long clusterId, RandomGenerator random) {
-        return clusterId ^ (random.nextLong(1, KEPT + 1) << Integer.SIZE);
+        return clusterId ^ (random.nextLong(1, KEPT_BITS + 1) << Integer.SIZE);
     }
 
     /**
@@ -34,13 +34,13 @@ public final class Lineage {
     public static long next(long clusterId, String content) {
         byte[] digest = SavedSnapshot.sha256().digest(content.getBytes(StandardCharsets.UTF_8));
         // Adding 1 rules out 0, which would leave the ID as it is.
-        long change = Long.remainderUnsigned(ByteBuffer.wrap(digest).getLong(), KEPT) + 1;
+        long change = Long.remainderUnsigned(ByteBuffer.wrap(digest).getLong(), KEPT_BITS) + 1;
         return clusterId ^ (change << Integer.SIZE);
     }
 
     /** Whether two cluster IDs belong to the same keyspace, before or after any restores. */
     public static boolean isSame(long clusterId, long otherId) {
-        return ((clusterId ^ otherId) & KEPT) == 0;
+        return ((clusterId ^ otherId) & KEPT_BITS) == 0;
     }
 
     /**

@@ -20,7 +20,7 @@ public record Moment(long index, int checksum, long revision, long millis) {
     public static final long SKEW_MILLIS = 5000;
 
     /** Matches {@link #toName}. */
-    static final String NAME = "(0\\d{18}-[0-9a-f]{8}-\\d{1,19}-\\d{1,15})";
+    static final String NAME_REGEX = "(0\\d{18}-[0-9a-f]{8}-\\d{1,19}-\\d{1,15})";
 
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
@@ -43,10 +43,10 @@ public record Moment(long index, int checksum, long revision, long millis) {
     /** Formats this moment as a part of an object's name. Such names sort by the index. */
     String toName() {
         return String.format(
-                Locale.ROOT, "%s-%08x-%d-%d", digits(index), checksum, revision, millis);
+                Locale.ROOT, "%s-%08x-%d-%d", paddedIndex(index), checksum, revision, millis);
     }
 
-    static String digits(long index) {
+    static String paddedIndex(long index) {
         return String.format(Locale.ROOT, "%019d", index);
     }
 

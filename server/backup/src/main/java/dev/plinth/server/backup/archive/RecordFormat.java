@@ -20,10 +20,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RecordFormat {
     /** Size of an entry without rows. */
-    public static final int ENTRY_BYTES = 32;
+    public static final int ENTRY_HEADER_BYTES = 32;
 
     /** Size of a row without key and value. */
-    public static final int ROW_BYTES = 9;
+    public static final int ROW_HEADER_BYTES = 9;
 
     /** The value's size in a row that deletes its key. */
     public static final int DELETED = -1;
@@ -43,7 +43,7 @@ public final class RecordFormat {
                     SchemaBucket.MEMBERS_REMOVED);
 
     /** Receives rows. */
-    public interface Rows {
+    public interface RowConsumer {
         /**
          * Receives one row.
          *
@@ -58,7 +58,7 @@ public final class RecordFormat {
     private RecordFormat() {}
 
     /** Writes the start of an entry of {@code size} bytes. */
-    public static void putEntry(
+    public static void putEntryHeader(
             ByteBuffer out, int size, long index, int checksum, long revision, long millis) {
         out.putInt(size).putLong(index).putInt(checksum).putLong(revision).putLong(millis);
     }
@@ -70,7 +70,8 @@ public final class RecordFormat {
     }
 
     /** Writes the start of a row. Key and value must follow. */
-    public static void putRow(ByteBuffer out, SchemaBucket bucket, int keyBytes, int valueBytes) {
+    public static void putRowHeader(
+            ByteBuffer out, SchemaBucket bucket, int keyBytes, int valueBytes) {
         out.put((byte) BUCKETS.indexOf(bucket)).putInt(keyBytes).putInt(valueBytes);
     }
 
@@ -80,7 +81,7 @@ public final class RecordFormat {
      */
     public static int revisionBytes(ByteBuffer in, int at) {
         return in.get(at) == BUCKETS.indexOf(SchemaBucket.KEY)
-                ? ROW_BYTES + in.getInt(at + 1) + in.getInt(at + 5)
+                ? ROW_HEADER_BYTES + in.getInt(at + 1) + in.getInt(at + 5)
                 : 0;
     }
 
@@ -93,11 +94,14 @@ public final class RecordFormat {
         List<Entry> entries = new ArrayList<>();
         for (int at = 0; at < content.length; ) {
             int left = content.length - at;
-            int size = left < ENTRY_BYTES ? 0 : in.getInt(at);
-            if (size < ENTRY_BYTES || size > left) {
+            int size = left < ENTRY_HEADER_BYTES ? 0 : in.getInt(at);
+            if (size < ENTRY_HEADER_BYTES || size > left) {
                 throw new BadObjectException(name, "is damaged: no entry at offset " + at);
             }
-            entries.add(new Entry(moment(in, at), in.slice(at + ENTRY_BYTES, size - ENTRY_BYTES)));
+            entries.add(
+                    new Entry(
+                            moment(in, at),
+                            in.slice(at + ENTRY_HEADER_BYTES, size - ENTRY_HEADER_BYTES)));
             at += size;
         }
         return entries;
@@ -107,10 +111,11 @@ public final class RecordFormat {
      * Passes all rows in a buffer to {@code receiver}. The object's name is only for the error
      * message.
      */
-    public static void rows(String name, ByteBuffer in, Rows receiver) throws IOException {
+    public static void forEachRow(String name, ByteBuffer in, RowConsumer receiver)
+            throws IOException {
         MemorySegment memory = MemorySegment.ofBuffer(in);
         for (int at = 0; at < in.limit(); ) {
-            int keyAt = at + ROW_BYTES;
+            int keyAt = at + ROW_HEADER_BYTES;
             // If the row is cut off within its header, keyBytes becomes 0, which fails the check
             // below.
             int bucket = keyAt > in.limit() ? -1 : in.get(at);
@@ -121,8 +126,9 @@ public final class RecordFormat {
                     || keyBytes <= 0
                     || valueBytes < DELETED
                     || end > in.limit()) {
-                // This is no BadObjectException, after which a caller would try other objects: the
-                // checksum was right, and the receiver has already got the earlier rows.
+                // Do not throw a BadObjectException, because the caller would then try other
+                // objects. The checksum was right, and the receiver has already got the earlier
+                // rows.
                 throw new IOException(name + " has no row at offset " + (in.arrayOffset() + at));
             }
             receiver.row(

@@ -20,7 +20,7 @@ final class S3CredentialsChoice {
      * The hosts that may be asked for a key without TLS: this machine, and the agents of ECS and
      * EKS on it.
      */
-    private static final Pattern LOCAL =
+    private static final Pattern LOCAL_HOSTS =
             Pattern.compile(
                     "localhost|127(\\.\\d+){3}|\\[::1]|169\\.254\\.170\\.23?|\\[fd00:ec2::23]");
 
@@ -34,8 +34,8 @@ final class S3CredentialsChoice {
      * Returns the source of the key for a bucket. The endpoint is null for Amazon's own service.
      */
     S3Location.Credentials choose(@Nullable S3Endpoint endpoint, String region) throws IOException {
-        String source = settings.text("credentials");
-        if (!source.isEmpty() && !settings.text("credentials-file").isEmpty()) {
+        String source = settings.firstValue("credentials");
+        if (!source.isEmpty() && !settings.firstValue("credentials-file").isEmpty()) {
             throw new IOException("give either credentials or credentials-file");
         }
         return switch (source) {
@@ -51,40 +51,43 @@ final class S3CredentialsChoice {
     }
 
     private S3Location.Credentials fixedKey() throws IOException {
-        String id = settings.text("AWS_ACCESS_KEY_ID");
-        String secret = settings.text("AWS_SECRET_ACCESS_KEY");
-        if (settings.text("credentials-file").isEmpty() && !id.isEmpty() && !secret.isEmpty()) {
-            return new S3Location.GivenKey(id, secret, settings.text("AWS_SESSION_TOKEN"));
+        String id = settings.firstValue("AWS_ACCESS_KEY_ID");
+        String secret = settings.firstValue("AWS_SECRET_ACCESS_KEY");
+        if (settings.firstValue("credentials-file").isEmpty()
+                && !id.isEmpty()
+                && !secret.isEmpty()) {
+            return new S3Location.AccessKey(id, secret, settings.firstValue("AWS_SESSION_TOKEN"));
         }
-        String fileSetting = settings.firstGiven("credentials-file", "AWS_SHARED_CREDENTIALS_FILE");
+        String fileSetting =
+                settings.firstGivenName("credentials-file", "AWS_SHARED_CREDENTIALS_FILE");
         if (fileSetting.isEmpty()) {
             throw new IOException(
                     "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add the"
                             + " parameter credentials-file=FILE. For a role, add credentials="
                             + suggestedCredentialsValue());
         }
-        String profile = settings.text("AWS_PROFILE");
+        String profile = settings.firstValue("AWS_PROFILE");
         return new S3Location.KeyInFile(
                 settings.path(fileSetting), profile.isEmpty() ? "default" : profile);
     }
 
     private String suggestedCredentialsValue() {
-        if (!settings.text("AWS_WEB_IDENTITY_TOKEN_FILE").isEmpty()) {
+        if (!settings.firstValue("AWS_WEB_IDENTITY_TOKEN_FILE").isEmpty()) {
             return "web-identity";
         }
-        return settings.text("AWS_CONTAINER_CREDENTIALS_FULL_URI").isEmpty()
+        return settings.firstValue("AWS_CONTAINER_CREDENTIALS_FULL_URI").isEmpty()
                 ? "web-identity, pod-identity, container or instance-role"
                 : "pod-identity";
     }
 
     private S3Location.Credentials webIdentity(boolean isAmazon, String region) throws IOException {
-        String tokenFileSetting = required("AWS_WEB_IDENTITY_TOKEN_FILE");
-        String serviceSetting = settings.firstGiven("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
+        String tokenFileSetting = requireSet("AWS_WEB_IDENTITY_TOKEN_FILE");
+        String serviceSetting = settings.firstGivenName("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
         URI url;
         if (!serviceSetting.isEmpty()) {
-            url = uri(serviceSetting, settings.address(serviceSetting) + "/");
+            url = uri(serviceSetting, settings.endpoint(serviceSetting) + "/");
         } else if (isAmazon) {
-            var _ = required("AWS_ROLE_ARN");
+            var _ = requireSet("AWS_ROLE_ARN");
             String domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
             url = uri("the region", "https://sts." + region + "." + domain + "/");
         } else {
@@ -94,55 +97,58 @@ final class S3CredentialsChoice {
                     "credentials=web-identity needs AWS_ENDPOINT_URL_STS, because the endpoint is"
                             + " not Amazon's");
         }
-        String session = settings.text("AWS_ROLE_SESSION_NAME");
+        String session = settings.firstValue("AWS_ROLE_SESSION_NAME");
         return new S3Location.WebIdentity(
                 url,
                 settings.path(tokenFileSetting),
-                settings.text("AWS_ROLE_ARN"),
+                settings.firstValue("AWS_ROLE_ARN"),
                 session.isEmpty() ? "plinth" : session);
     }
 
     private S3Location.Credentials containerAgent() throws IOException {
-        String full = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
-        String relative = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+        String fullUriSetting = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+        String relativeUriSetting = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
         URI url =
-                settings.firstGiven(full, relative).equals(relative)
-                        ? uri(relative, ECS_AGENT + settings.text(relative))
-                        : uri(full, settings.text(required(full)));
+                settings.firstGivenName(fullUriSetting, relativeUriSetting)
+                                .equals(relativeUriSetting)
+                        ? uri(
+                                relativeUriSetting,
+                                ECS_AGENT + settings.firstValue(relativeUriSetting))
+                        : uri(fullUriSetting, settings.firstValue(requireSet(fullUriSetting)));
         if (url.getHost() == null
                 || url.getUserInfo() != null
                 || !("https".equals(url.getScheme())
                         || ("http".equals(url.getScheme())
-                                && LOCAL.matcher(url.getHost()).matches()))) {
+                                && LOCAL_HOSTS.matcher(url.getHost()).matches()))) {
             throw new IOException(
-                    settings.firstGiven(full, relative)
+                    settings.firstGivenName(fullUriSetting, relativeUriSetting)
                             + " must be a URL with https, or with http and an address of this"
                             + " machine or of the agent of EKS or ECS");
         }
-        String fileSetting = settings.firstGiven("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+        String fileSetting = settings.firstGivenName("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
         return new S3Location.ContainerAgent(
                 url,
                 fileSetting.isEmpty() ? null : settings.path(fileSetting),
-                settings.text("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+                settings.firstValue("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
     }
 
     private S3Location.Credentials instanceRole() throws IOException {
-        if (settings.text("AWS_EC2_METADATA_DISABLED").equalsIgnoreCase("true")) {
+        if (settings.firstValue("AWS_EC2_METADATA_DISABLED").equalsIgnoreCase("true")) {
             throw new IOException("AWS_EC2_METADATA_DISABLED forbids credentials=instance-role");
         }
         String serviceSetting = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
         return new S3Location.InstanceRole(
-                settings.text(serviceSetting).isEmpty()
+                settings.firstValue(serviceSetting).isEmpty()
                         ? URI.create(METADATA_SERVICE)
-                        : uri(serviceSetting, settings.address(serviceSetting).toString()));
+                        : uri(serviceSetting, settings.endpoint(serviceSetting).toString()));
     }
 
     /** Fails unless the variable is set. Returns its name, not its value. */
-    private String required(String variable) throws IOException {
-        if (settings.text(variable).isEmpty()) {
+    private String requireSet(String variable) throws IOException {
+        if (settings.firstValue(variable).isEmpty()) {
             throw new IOException(
                     "credentials=%s needs the variable %s"
-                            .formatted(settings.text("credentials"), variable));
+                            .formatted(settings.firstValue("credentials"), variable));
         }
         return variable;
     }

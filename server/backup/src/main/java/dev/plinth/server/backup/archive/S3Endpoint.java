@@ -27,17 +27,17 @@ public record S3Endpoint(String scheme, String host, int port, String path) {
     /**
      * Parses an address. The default scheme is https.
      *
-     * @param source the name of the setting, for error messages. They never quote the text, which
-     *     may contain a secret
+     * @param settingName the name of the setting, for error messages. They never quote the text,
+     *     which may contain a secret
      */
-    static S3Endpoint parse(String source, String text) throws IOException {
+    static S3Endpoint parse(String settingName, String text) throws IOException {
         if (text.contains("@")) {
-            throw new IOException(source + " must not have a user or password");
+            throw new IOException(settingName + " must not have a user or password");
         }
         Matcher url = URL.matcher(text.strip());
         if (!url.matches() || Integer.parseInt(Objects.toString(url.group("port"), "0")) > 65_535) {
             throw new IOException(
-                    source + " must look like https://HOST[:PORT] or http://HOST[:PORT]");
+                    settingName + " must look like https://HOST[:PORT] or http://HOST[:PORT]");
         }
         return new S3Endpoint(
                 Objects.toString(url.group("scheme"), "https").toLowerCase(Locale.ROOT),
@@ -57,7 +57,7 @@ public record S3Endpoint(String scheme, String host, int port, String path) {
     }
 
     /** Whether the host is an IP address, and not a name. */
-    boolean isAddress() {
+    boolean isIpAddress() {
         return host.matches("[\\d.]+|\\[.*");
     }
 
@@ -67,16 +67,18 @@ public record S3Endpoint(String scheme, String host, int port, String path) {
      * which is right: {@code backups.example.com} may be the bucket {@code backups}, or a server
      * that has such a bucket.
      */
-    public List<S3Endpoint> placesOf(String bucket, S3Location.Style style) {
-        boolean isInHost = !isAddress() && host.startsWith(bucket + ".");
+    public List<S3Endpoint> bucketCandidates(String bucket, S3Location.Style style) {
+        boolean isBucketInHost = !isIpAddress() && host.startsWith(bucket + ".");
         if (style == S3Location.Style.HOST) {
             return List.of(
-                    isInHost ? this : new S3Endpoint(scheme, bucket + "." + host, port, path));
+                    isBucketInHost
+                            ? this
+                            : new S3Endpoint(scheme, bucket + "." + host, port, path));
         }
-        S3Endpoint below = new S3Endpoint(scheme, host, port, path + "/" + bucket);
-        return path.endsWith("/" + bucket) || (isInHost && style != S3Location.Style.PATH)
-                ? List.of(below, this)
-                : List.of(below);
+        S3Endpoint withBucketInPath = new S3Endpoint(scheme, host, port, path + "/" + bucket);
+        return path.endsWith("/" + bucket) || (isBucketInHost && style != S3Location.Style.PATH)
+                ? List.of(withBucketInPath, this)
+                : List.of(withBucketInPath);
     }
 
     @Override

@@ -40,11 +40,11 @@ public record S3Location(
     public sealed interface Credentials {}
 
     /**
-     * A key from the environment.
+     * An access key. As a source of credentials, it is a fixed key from the environment.
      *
      * @param token empty unless the key belongs to a session
      */
-    public record GivenKey(String id, String secret, String token) implements Credentials {
+    public record AccessKey(String id, String secret, String token) implements Credentials {
         @Override
         public String toString() {
             // Leave out the secrets.

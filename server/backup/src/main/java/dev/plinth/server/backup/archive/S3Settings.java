@@ -45,7 +45,7 @@ final class S3Settings {
      * Returns the name, not the value, of the first of these settings that has a value; empty if
      * none has.
      */
-    String firstGiven(String... names) {
+    String firstGivenName(String... names) {
         for (String name : names) {
             if (!value(name).isEmpty()) {
                 return name;
@@ -55,8 +55,8 @@ final class S3Settings {
     }
 
     /** Returns the value of the first of these settings that has one; empty if none has. */
-    String text(String... names) {
-        return value(firstGiven(names));
+    String firstValue(String... names) {
+        return value(firstGivenName(names));
     }
 
     Path path(String name) throws IOException {
@@ -67,7 +67,7 @@ final class S3Settings {
         }
     }
 
-    S3Endpoint address(String name) throws IOException {
+    S3Endpoint endpoint(String name) throws IOException {
         return S3Endpoint.parse(PARAMETERS.contains(name) ? "the " + name : name, value(name));
     }
 

@@ -7,17 +7,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A folder in a backup's target, with full copies and changes that all come from one cluster's log.
- * It asks the target for each fact once, when that is first needed. One thread.
+ * Its <em>label</em> is an object that describes it. The copies and the end are read from the
+ * target when they are first needed, and then cached. One thread.
  */
 public final class Segment {
-    /** The order of creation. Release 0.3 wrote no labels, so its segments go by their names. */
+    /** The order of creation. Release 0.3 wrote no labels, so its segments are sorted by name. */
     public static final Comparator<Segment> OLDEST_FIRST =
             Comparator.comparingLong(Segment::number).thenComparing(Segment::name);
 
     private final Archive archive;
     private final String name;
     private @Nullable SegmentLabel label;
-    private @Nullable String damage;
+    private @Nullable String labelDamage;
     private @Nullable List<Copy> copies;
     private @Nullable Moment end;
     private boolean isEndKnown;
@@ -28,7 +29,7 @@ public final class Segment {
         try {
             label = archive.label(name);
         } catch (BadObjectException e) {
-            damage = e.getMessage();
+            labelDamage = e.getMessage();
         }
     }
 
@@ -42,11 +43,11 @@ public final class Segment {
     }
 
     /** What is wrong with the label; null if it is intact or absent. */
-    public @Nullable String damage() {
-        return damage;
+    public @Nullable String labelDamage() {
+        return labelDamage;
     }
 
-    /** The number in the label; 0 without one. */
+    /** The segment's position in the order of creation, from its label; 0 without a label. */
     public long number() {
         return label == null ? 0 : label.number();
     }
@@ -55,7 +56,7 @@ public final class Segment {
      * Whether the segment may be from the cluster with this ID: its label says so, or it has no
      * label.
      */
-    public boolean mayBeOf(String cluster) {
+    public boolean mayBelongTo(String cluster) {
         return label == null || label.cluster().equals(cluster);
     }
 
@@ -68,9 +69,9 @@ public final class Segment {
     }
 
     /**
-     * Returns the moment at which the segment begins; null if it is empty. That is the start of its
-     * first copy if it continues no other segment and has a copy, and otherwise the moment before
-     * its first change.
+     * Returns the moment at which the segment begins; null if it is empty. A segment that has a
+     * copy and continues no other segment begins at the start of its first copy. Any other begins
+     * just before its first change.
      */
     public @Nullable Moment first() throws IOException {
         if (!copies().isEmpty() && (label == null || label.parent() == null)) {
@@ -79,8 +80,8 @@ public final class Segment {
         if (label != null) {
             return label.start();
         }
-        Delta first = archive.deltas(name, /* fromIndex= */ 0).next();
-        return first == null ? null : first.after();
+        Delta firstDelta = archive.deltas(name, /* fromIndex= */ 0).next();
+        return firstDelta == null ? null : firstDelta.after();
     }
 
     /**
@@ -91,11 +92,11 @@ public final class Segment {
         if (!isEndKnown) {
             Moment known = label == null ? null : label.start();
             if (!copies().isEmpty()) {
-                Moment ready = copies().getLast().ready();
-                known = known == null || known.index() < ready.index() ? ready : known;
+                Moment copyEnd = copies().getLast().end();
+                known = known == null || known.index() < copyEnd.index() ? copyEnd : known;
             }
-            Delta last = archive.lastDelta(name, known == null ? 0 : known.index() + 1);
-            end = last == null ? known : last.last();
+            Delta lastDelta = archive.lastDelta(name, known == null ? 0 : known.index() + 1);
+            end = lastDelta == null ? known : lastDelta.last();
             isEndKnown = true;
         }
         return end;

@@ -7,14 +7,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The object that says which cluster has written a segment of the backup, and which segment it
- * continues. It is never encrypted, so that a member or a tool without the key can still tell what
- * there is.
+ * The label of a segment, which is one folder of a backup. It says which cluster has written the
+ * segment, and which segment comes before it. The label is never encrypted, so that a member or a
+ * tool without the key can still list the backup.
  *
- * @param history the name of the history: that of its first segment
+ * @param history the name of the segment's history, which is the name of that history's first
+ *     segment
  * @param cluster the cluster's ID in hexadecimal
- * @param number orders the segments: it is higher than the number of each label that the target had
- *     before
+ * @param number orders the segments: each new label gets a higher number than all labels in the
+ *     backup's target
  * @param key the ID of the key that encrypts all objects after {@code start}; empty without
  *     encryption
  * @param parent the segment with the changes up to {@code start}; null if a history begins here
@@ -48,7 +49,7 @@ public record SegmentLabel(
         seen = Collections.unmodifiableMap(new TreeMap<>(Map.copyOf(seen)));
     }
 
-    public static String name(String segment) {
+    public static String objectName(String segment) {
         return segment + "/label";
     }
 }

@@ -8,8 +8,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists the segments of a backup's target, and works out which of them form a history. It remembers
- * what it has read, so seeing later changes needs a new instance. One thread.
+ * Lists the <em>segments</em> of a backup, which are the folders in its target, and works out which
+ * of them form a <em>history</em>, a series without a gap. Each segment has a <em>label</em> that
+ * records where it starts, which segment it continues, and where other segments ended at that time.
+ * This class caches what it has read, so seeing later changes needs a new instance. One thread.
  */
 public final class SegmentListing {
     private final Archive archive;
@@ -53,20 +55,20 @@ public final class SegmentListing {
     /** The histories that are not just the beginning of another one, oldest first. */
     public List<BackupHistory> histories() throws IOException {
         // A segment ends a history, unless another segment continues it from its very end.
-        List<Segment> ends = new ArrayList<>(segments());
+        List<Segment> lastSegments = new ArrayList<>(segments());
         for (Segment segment : segments()) {
             SegmentLabel label = segment.label();
             String parent = label == null ? null : label.parent();
             if (label != null
                     && parent != null
                     && segment(parent).endIndex() <= label.start().index()) {
-                ends.remove(segment(parent));
+                lastSegments.remove(segment(parent));
             }
         }
         List<BackupHistory> histories = new ArrayList<>();
-        for (Segment segment : List.copyOf(ends)) {
-            if (segment.end() == null || isRepeated(segment, ends)) {
-                ends.remove(segment);
+        for (Segment segment : List.copyOf(lastSegments)) {
+            if (segment.end() == null || isRedundant(segment, lastSegments)) {
+                lastSegments.remove(segment);
             } else {
                 histories.add(history(segment));
             }
@@ -76,13 +78,13 @@ public final class SegmentListing {
 
     /**
      * Whether another segment of the same history has all that this one has. That happens if a
-     * deposed leader has added changes to this segment which its successor has stored in the next
-     * one.
+     * deposed leader still adds changes to this segment, and the new leader stores the same changes
+     * in the next one.
      */
-    private boolean isRepeated(Segment segment, List<Segment> others) throws IOException {
+    private boolean isRedundant(Segment segment, List<Segment> others) throws IOException {
         for (Segment other : others) {
             if (history(other).name().equals(history(segment).name())
-                    && overtakes(other, segment)) {
+                    && supersedes(other, segment)) {
                 return true;
             }
         }
@@ -94,21 +96,22 @@ public final class SegmentListing {
      * earlier} has not grown since the label of {@code later} was written. This needs no clock,
      * because a running cluster keeps adding to its segment even while it is idle.
      */
-    public boolean succeeds(Segment later, Segment earlier) throws IOException {
+    public boolean isSuccessor(Segment later, Segment earlier) throws IOException {
         SegmentLabel label = later.label();
-        Long seen = label == null ? null : label.seen().get(earlier.name());
+        Long endIndexInLabel = label == null ? null : label.seen().get(earlier.name());
         return label != null
-                && seen != null
-                && earlier.mayBeOf(label.cluster())
-                && (earlier.endIndex() <= seen || endsBeforeGap(earlier, label));
+                && endIndexInLabel != null
+                && earlier.mayBelongTo(label.cluster())
+                && (earlier.endIndex() <= endIndexInLabel || endsBeforeNewHistory(earlier, label));
     }
 
     /**
-     * Whether a segment that has grown still ends before the start of a new history. It has then
-     * only grown by a deposed leader's last upload. A lower index alone proves nothing: a restored
-     * cluster counts from the start again.
+     * Whether {@code later} starts a new history, and {@code earlier} ends before that start. If
+     * {@code earlier} has grown meanwhile, that was then only a deposed leader's last upload. This
+     * compares revisions and times too, because a restored cluster restarts its log indexes.
      */
-    private static boolean endsBeforeGap(Segment earlier, SegmentLabel later) throws IOException {
+    private static boolean endsBeforeNewHistory(Segment earlier, SegmentLabel later)
+            throws IOException {
         Moment end = earlier.end();
         return end != null
                 && later.parent() == null
@@ -119,9 +122,9 @@ public final class SegmentListing {
 
     /**
      * Whether the history of {@code later} has the last entry of {@code earlier}, and so all of its
-     * log. Of two segments with the same end, only the newer one overtakes the other.
+     * log. Of two segments with the same end, only the newer one supersedes the other.
      */
-    public boolean overtakes(Segment later, Segment earlier) throws IOException {
+    public boolean supersedes(Segment later, Segment earlier) throws IOException {
         Moment end = earlier.end();
         if (end == null) {
             return false;

@@ -2,7 +2,10 @@ package dev.plinth.server.backup.archive;
 
 import java.io.IOException;
 
-/** An object is intact, but it was written with other keys than the reader has. */
+/**
+ * Thrown if an object of a backup is intact, but was written with other encryption keys than the
+ * reader has.
+ */
 public final class WrongKeyException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -2,7 +2,7 @@ package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupHistory;
-import dev.plinth.server.backup.archive.BackupHistory.Link;
+import dev.plinth.server.backup.archive.BackupHistory.ClippedDelta;
 import dev.plinth.server.backup.archive.BadObjectException;
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Moment;
@@ -18,23 +18,23 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a history of a backup for a restore. It passes on the database rows that make up the state
- * at a {@link RestoreGoal}: those of the newest full copy before the goal, and then the changes,
- * which are stored in objects called deltas. If that copy is damaged, an older one and more changes
- * lead to the same state.
+ * Reads a backup for a restore, and passes on the database rows that make up the state at a {@link
+ * RestoreGoal}. It first reads the newest full copy before the goal, and then the later changes,
+ * which are stored in objects called <em>deltas</em>. If that copy is damaged, an older one and
+ * more deltas lead to the same state. A {@link Moment} identifies the state after one log entry.
  */
 public final class BackupReplay {
     /** Receives the rows. */
-    public interface Receiver extends RecordFormat.Rows {
+    public interface Receiver extends RecordFormat.RowConsumer {
         /** Forgets all rows, because another copy follows. */
         void reset() throws IOException;
 
         /**
          * Tells the receiver that it has got all rows of one object.
          *
-         * @param isComplete whether the rows so far are a state that the cluster had
+         * @param isConsistent whether the rows so far are a state that the cluster had
          */
-        void pause(boolean isComplete) throws IOException;
+        void endOfObject(boolean isConsistent) throws IOException;
     }
 
     /** Receives the progress and the warnings. */
@@ -53,14 +53,14 @@ public final class BackupReplay {
     private final Observer observer;
 
     // The state of the current attempt, which begins with one copy.
-    private long done;
-    private long total;
+    private long objectsRead;
+    private long objectsTotal;
 
     /** The first entry after the goal; null until one has been read. */
     private @Nullable Moment beyondGoal;
 
     /** Why the next delta could not be used; null if no delta has failed. */
-    private @Nullable String problem;
+    private @Nullable String deltaError;
 
     public BackupReplay(
             Archive archive,
@@ -76,7 +76,7 @@ public final class BackupReplay {
     }
 
     /**
-     * Replays the history, and returns the moment that the receiver has then.
+     * Replays the history, and returns the moment up to which the receiver has got the rows.
      *
      * @throws IOException if the goal cannot be reached. The message names what is missing or
      *     damaged
@@ -86,13 +86,13 @@ public final class BackupReplay {
         if (goal.millis() != RestoreGoal.ANY && !copies.isEmpty()) {
             requireUnambiguousTime(copies.getFirst().start());
         }
-        long endIndex = history.last().endIndex();
+        long endIndex = history.lastSegment().endIndex();
         for (Copy copy : copies.reversed()) {
-            Moment reached = goal.includes(copy.ready()) ? replay(copy) : null;
+            Moment reached = goal.includes(copy.end()) ? replay(copy) : null;
             if (reached == null) {
                 continue;
             }
-            if (beyondGoal != null || goal.isMetBy(reached) || reached.index() >= endIndex) {
+            if (beyondGoal != null || goal.isExactlyAt(reached) || reached.index() >= endIndex) {
                 warnOfLateTimes(reached);
                 return reached;
             }
@@ -111,11 +111,11 @@ public final class BackupReplay {
      * of no use.
      */
     private @Nullable Moment replay(Copy copy) throws IOException {
-        List<Link> links = neededLinks(copy.start(), copy.ready());
-        done = 0;
-        total = (long) copy.partNames().size() + links.size();
+        List<ClippedDelta> deltas = neededDeltas(copy.start(), copy.end());
+        objectsRead = 0;
+        objectsTotal = (long) copy.partNames().size() + deltas.size();
         beyondGoal = null;
-        problem = null;
+        deltaError = null;
         receiver.reset();
         try {
             readParts(copy);
@@ -123,16 +123,16 @@ public final class BackupReplay {
             observer.warn(e.getMessage() + "; looking for an older copy");
             return null;
         }
-        Moment at = readDeltas(links, copy.start(), copy.ready());
-        // A member may have merged deltas since they were listed. So list them again, for as long
-        // as that leads further.
-        for (Moment before = null; problem != null && !at.equals(before); ) {
+        Moment at = readDeltas(deltas, copy.start(), copy.end());
+        // A member may have merged deltas since they were listed. So after a failure, list and read
+        // them again, until an attempt makes no progress.
+        for (Moment before = null; deltaError != null && !at.equals(before); ) {
             before = at;
-            links = neededLinks(at, copy.ready());
-            total += links.size();
-            at = readDeltas(links, at, copy.ready());
+            deltas = neededDeltas(at, copy.end());
+            objectsTotal += deltas.size();
+            at = readDeltas(deltas, at, copy.end());
         }
-        if (at.index() < copy.ready().index()) {
+        if (at.index() < copy.end().index()) {
             observer.warn(describeProblem(at) + "; looking for an older copy");
             return null;
         }
@@ -140,20 +140,20 @@ public final class BackupReplay {
     }
 
     /**
-     * Lists the deltas after {@code from} that are needed to complete the copy at {@code ready}, or
-     * that begin before the goal.
+     * Lists the deltas after {@code from} that are needed to reach the end of the copy, or that
+     * begin before the goal.
      */
-    private List<Link> neededLinks(Moment from, Moment ready) throws IOException {
-        List<Link> needed = new ArrayList<>();
-        BackupHistory.Links links = history.links(from.index());
+    private List<ClippedDelta> neededDeltas(Moment from, Moment copyEnd) throws IOException {
+        List<ClippedDelta> needed = new ArrayList<>();
+        BackupHistory.ClippedDeltas deltas = history.deltasAfter(from.index());
         boolean wasNeeded = true;
-        for (Link link = links.next(); link != null; link = links.next()) {
-            Moment after = link.delta().after();
-            boolean isNeeded = after.index() <= ready.index() || goal.includes(after);
+        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
+            Moment after = clipped.delta().after();
+            boolean isNeeded = after.index() <= copyEnd.index() || goal.includes(after);
             // Take one more delta than seems needed. Members give the same entry different times,
             // so that delta may only seem to begin after the goal.
             if (isNeeded || wasNeeded) {
-                needed.add(link);
+                needed.add(clipped);
             }
             wasNeeded = isNeeded;
         }
@@ -162,69 +162,77 @@ public final class BackupReplay {
 
     private String describeProblem(Moment reached) {
         return Objects.requireNonNullElse(
-                problem, history.name() + " lacks the changes after entry " + reached.index());
+                deltaError, history.name() + " lacks the changes after entry " + reached.index());
     }
 
     private void readParts(Copy copy) throws IOException {
         List<String> names = copy.partNames();
         ReadAhead parts = new ReadAhead(archive, names);
         for (String name : names) {
-            RecordFormat.rows(name, ByteBuffer.wrap(parts.next()), receiver);
-            receiver.pause(/* isComplete= */ false);
-            observer.progress(++done, total);
+            RecordFormat.forEachRow(name, ByteBuffer.wrap(parts.next()), receiver);
+            receiver.endOfObject(/* isConsistent= */ false);
+            observer.progress(++objectsRead, objectsTotal);
         }
     }
 
-    private Moment readDeltas(List<Link> links, Moment from, Moment ready) throws IOException {
+    private Moment readDeltas(List<ClippedDelta> deltas, Moment from, Moment copyEnd)
+            throws IOException {
         Moment at = from;
         ReadAhead contents =
-                new ReadAhead(archive, links.stream().map(link -> link.delta().name()).toList());
-        for (int i = 0; i < links.size() && beyondGoal == null; i++) {
-            Link link = links.get(i);
+                new ReadAhead(archive, deltas.stream().map(each -> each.delta().name()).toList());
+        for (int i = 0; i < deltas.size() && beyondGoal == null; i++) {
+            ClippedDelta clipped = deltas.get(i);
             // Deltas may overlap. So if one is missing, a longer one later in the list may still
             // continue from here.
             boolean isNext =
-                    link.delta().after().index() <= at.index() && link.last().index() > at.index();
+                    clipped.delta().after().index() <= at.index()
+                            && clipped.last().index() > at.index();
             try {
                 byte[] content = contents.next();
                 if (isNext) {
-                    at = apply(link, RecordFormat.entries(link.delta().name(), content), at, ready);
-                    problem = null;
-                    receiver.pause(at.index() >= ready.index());
+                    at =
+                            apply(
+                                    clipped,
+                                    RecordFormat.entries(clipped.delta().name(), content),
+                                    at,
+                                    copyEnd);
+                    deltaError = null;
+                    receiver.endOfObject(at.index() >= copyEnd.index());
                 }
             } catch (BadObjectException | WrongKeyException e) {
-                if (problem == null && isNext) {
-                    problem = e.getMessage();
+                if (deltaError == null && isNext) {
+                    deltaError = e.getMessage();
                 }
             }
-            observer.progress(++done, total);
+            observer.progress(++objectsRead, objectsTotal);
         }
         return at;
     }
 
     /**
      * Passes on a delta's entries after {@code from}, up to the goal but at least up to {@code
-     * ready}. Returns the moment reached.
+     * copyEnd}. Returns the moment reached.
      */
-    private Moment apply(Link link, List<RecordFormat.Entry> entries, Moment from, Moment ready)
+    private Moment apply(
+            ClippedDelta clipped, List<RecordFormat.Entry> entries, Moment from, Moment copyEnd)
             throws IOException {
-        String name = link.delta().name();
-        if (!link.delta().after().isSameEntry(from)
+        String name = clipped.delta().name();
+        if (!clipped.delta().after().isSameEntry(from)
                 && entries.stream().noneMatch(entry -> entry.moment().isSameEntry(from))) {
             throw new BadObjectException(name, "is from another cluster");
         }
         Moment at = from;
         for (RecordFormat.Entry entry : entries) {
             Moment moment = entry.moment();
-            if (moment.index() <= at.index() || moment.index() > link.last().index()) {
+            if (moment.index() <= at.index() || moment.index() > clipped.last().index()) {
                 continue;
             }
             if (beyondGoal != null) {
                 requireClockNotSetBack(beyondGoal, moment);
-            } else if (moment.index() > ready.index() && !goal.includes(moment)) {
+            } else if (moment.index() > copyEnd.index() && !goal.includes(moment)) {
                 beyondGoal = moment;
             } else {
-                RecordFormat.rows(name, entry.rows(), receiver);
+                RecordFormat.forEachRow(name, entry.rows(), receiver);
                 at = moment;
             }
         }
@@ -234,18 +242,19 @@ public final class BackupReplay {
     /** Fails if the time of the goal occurs twice in the history, because a clock was set back. */
     private void requireUnambiguousTime(Moment first) throws IOException {
         Moment beyond = goal.includes(first) ? null : first;
-        BackupHistory.Links links = history.links(first.index());
-        for (Link link = links.next(); link != null; link = links.next()) {
+        BackupHistory.ClippedDeltas deltas = history.deltasAfter(first.index());
+        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
             if (beyond != null) {
-                requireClockNotSetBack(beyond, link.last());
-            } else if (!goal.includes(link.last())) {
-                beyond = link.last();
+                requireClockNotSetBack(beyond, clipped.last());
+            } else if (!goal.includes(clipped.last())) {
+                beyond = clipped.last();
             }
         }
     }
 
     /**
-     * Fails if an entry after {@code beyond}, which is past the goal, has a time before the goal.
+     * Fails if {@code later} has a time before the goal, although the earlier entry {@code beyond}
+     * was already past the goal.
      */
     private void requireClockNotSetBack(Moment beyond, Moment later) throws IOException {
         if (goal.millis() != RestoreGoal.ANY
@@ -265,8 +274,10 @@ public final class BackupReplay {
         if (goal.millis() == RestoreGoal.ANY || beyondGoal == null) {
             return;
         }
-        for (BackupHistory.Stretch stretch : history.since(reached.index())) {
+        for (BackupHistory.Stretch stretch : history.stretchesAfter(reached.index())) {
             SegmentLabel label = stretch.segment().label();
+            // After a restart, the member that wrote this segment may have applied the entries from
+            // label.start() to label.own() again.
             if (label != null
                     && label.parent() != null
                     && label.start().index() <= reached.index()

@@ -2,7 +2,7 @@ package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupHistory;
-import dev.plinth.server.backup.archive.BackupHistory.Link;
+import dev.plinth.server.backup.archive.BackupHistory.ClippedDelta;
 import dev.plinth.server.backup.archive.BadObjectException;
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Ids;
@@ -17,17 +17,21 @@ import java.util.Map;
 
 /**
  * The result of reading all objects of a backup's history: which are damaged, and which need
- * another key. An object that had disappeared when it was read is not listed: it may have expired
- * or been merged, and {@link HistorySummary} finds out whether it is missing.
+ * another decryption key. An object that disappeared before it could be read is not listed: it may
+ * have expired or been merged, and {@link HistorySummary} finds out whether it is missing.
  *
  * @param damaged the error message for each damaged object, by its name
- * @param locked the error message for each object that has the right checksum but needs another key
+ * @param undecryptable the error message for each object that has the right checksum but needs
+ *     another key
  */
-public record ContentCheck(Map<String, String> damaged, Map<String, String> locked) {
+public record ContentCheck(Map<String, String> damaged, Map<String, String> undecryptable) {
     /** The result to use if the objects were not read. */
     public static final ContentCheck NONE = new ContentCheck(Map.of(), Map.of());
 
-    /** Reads every part and delta that a restore may need. */
+    /**
+     * Reads every object that a restore may need: the parts of the full copies, and the deltas with
+     * the changes.
+     */
     public static ContentCheck of(
             Archive archive, BackupHistory history, BackupReplay.Observer observer)
             throws IOException {
@@ -35,16 +39,18 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
         List<String> names = new ArrayList<>();
         copies.forEach(copy -> names.addAll(copy.partNames()));
         int partCount = names.size();
-        BackupHistory.Links links = history.links(HistorySummary.firstIndex(copies));
-        for (Link link = links.next(); link != null; link = links.next()) {
-            names.add(link.delta().name());
+        BackupHistory.ClippedDeltas deltas = history.deltasAfter(HistorySummary.firstIndex(copies));
+        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
+            names.add(clipped.delta().name());
         }
         ContentCheck check = new ContentCheck(new LinkedHashMap<>(), new LinkedHashMap<>());
-        // Read an unencrypted history without the keys, because they would make its objects look
-        // locked.
+        // Read an unencrypted history without the keys, because an archive with keys refuses
+        // unencrypted objects.
         ReadAhead contents =
                 new ReadAhead(
-                        Ids.isEncrypted(history.last().name()) ? archive : archive.withoutKeys(),
+                        Ids.isEncrypted(history.lastSegment().name())
+                                ? archive
+                                : archive.withoutKeys(),
                         names);
         for (int i = 0; i < names.size(); i++) {
             String name = names.get(i);
@@ -55,7 +61,7 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
                     check.damaged.put(name, String.valueOf(e.getMessage()));
                 }
             } catch (WrongKeyException e) {
-                check.locked.put(name, String.valueOf(e.getMessage()));
+                check.undecryptable.put(name, String.valueOf(e.getMessage()));
             }
             observer.progress(i + 1, names.size());
         }
@@ -63,13 +69,13 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
     }
 
     private static void parse(String name, byte[] content, boolean isPart) throws IOException {
-        RecordFormat.Rows nowhere = (_, _, _) -> {};
+        RecordFormat.RowConsumer discard = (_, _, _) -> {};
         if (isPart) {
-            RecordFormat.rows(name, ByteBuffer.wrap(content), nowhere);
+            RecordFormat.forEachRow(name, ByteBuffer.wrap(content), discard);
             return;
         }
         for (RecordFormat.Entry entry : RecordFormat.entries(name, content)) {
-            RecordFormat.rows(name, entry.rows(), nowhere);
+            RecordFormat.forEachRow(name, entry.rows(), discard);
         }
     }
 }

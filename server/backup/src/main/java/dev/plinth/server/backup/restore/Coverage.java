@@ -1,6 +1,6 @@
 package dev.plinth.server.backup.restore;
 
-import dev.plinth.server.backup.archive.BackupHistory.Link;
+import dev.plinth.server.backup.archive.BackupHistory.ClippedDelta;
 import dev.plinth.server.backup.archive.Moment;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,14 +19,15 @@ final class Coverage {
     private final TreeMap<Long, Period> periods = new TreeMap<>();
 
     /** Adds the period of a delta, and joins it with those that it touches or overlaps. */
-    void add(Link link) {
-        Moment after = link.delta().after();
-        Moment last = link.last();
-        for (Map.Entry<Long, Period> before = periods.floorEntry(last.index());
-                before != null && before.getValue().last().index() >= after.index();
-                before = periods.floorEntry(last.index())) {
-            Period joined = before.getValue();
-            periods.remove(before.getKey());
+    void add(ClippedDelta clipped) {
+        Moment after = clipped.delta().after();
+        Moment last = clipped.last();
+        // Absorb the existing periods that touch the new one, from the latest to the earliest.
+        for (Map.Entry<Long, Period> touching = periods.floorEntry(last.index());
+                touching != null && touching.getValue().last().index() >= after.index();
+                touching = periods.floorEntry(last.index())) {
+            Period joined = touching.getValue();
+            periods.remove(touching.getKey());
             after = joined.after().index() < after.index() ? joined.after() : after;
             last = joined.last().index() > last.index() ? joined.last() : last;
         }
@@ -34,15 +35,15 @@ final class Coverage {
     }
 
     /** Returns the last moment that the deltas lead to from this one, without a gap. */
-    Moment reach(Moment from) {
-        Map.Entry<Long, Period> around = periods.floorEntry(from.index());
-        return around == null || around.getValue().last().index() <= from.index()
+    Moment lastReachable(Moment from) {
+        Map.Entry<Long, Period> preceding = periods.floorEntry(from.index());
+        return preceding == null || preceding.getValue().last().index() <= from.index()
                 ? from
-                : around.getValue().last();
+                : preceding.getValue().last();
     }
 
     /** The end of the last period, or the given moment if that is later. */
-    Moment last(Moment atLeast) {
+    Moment endOrAtLeast(Moment atLeast) {
         return periods.isEmpty() || periods.lastEntry().getValue().last().index() < atLeast.index()
                 ? atLeast
                 : periods.lastEntry().getValue().last();
@@ -51,7 +52,7 @@ final class Coverage {
     /** Returns the periods between two moments that no delta covers. */
     List<Period> gaps(Moment from, Moment to) {
         List<Period> gaps = new ArrayList<>();
-        for (Moment at = reach(from); at.index() < to.index(); ) {
+        for (Moment at = lastReachable(from); at.index() < to.index(); ) {
             Map.Entry<Long, Period> next = periods.higherEntry(at.index());
             gaps.add(new Period(at, next == null ? to : next.getValue().after()));
             at = next == null ? to : next.getValue().last();

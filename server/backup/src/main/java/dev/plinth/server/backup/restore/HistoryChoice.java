@@ -29,10 +29,11 @@ public final class HistoryChoice {
      * @param name the name for {@code --history}, which is unique in the target
      * @param first the first moment that can be restored; null if there is no complete copy
      */
-    public record Extent(String name, BackupHistory history, @Nullable Moment first, Moment last) {
+    public record Candidate(
+            String name, BackupHistory history, @Nullable Moment first, Moment last) {
         /** The ID of the cluster; empty if release 0.3 has written the history. */
         public String cluster() {
-            SegmentLabel label = history.last().label();
+            SegmentLabel label = history.lastSegment().label();
             return label == null ? "" : label.cluster();
         }
 
@@ -41,7 +42,7 @@ public final class HistoryChoice {
         }
 
         /** Whether the goal lies between the first and the last moment. */
-        private boolean has(RestoreGoal goal) {
+        private boolean covers(RestoreGoal goal) {
             return beginsBefore(goal)
                     && (goal.revision() <= last.revision() || goal.millis() <= last.millis());
         }
@@ -58,13 +59,13 @@ public final class HistoryChoice {
     }
 
     private final SegmentListing listing;
-    private final List<Extent> all = new ArrayList<>();
+    private final List<Candidate> allCandidates = new ArrayList<>();
 
-    /** The histories in a keyspace's folder whose label, which names their cluster, is missing. */
-    private List<Extent> unlabelled = List.of();
+    /** The histories in a keyspace's folder that have no label. A label names the cluster. */
+    private List<Candidate> unlabelled = List.of();
 
-    private boolean isOfKeyspace;
-    private boolean mayBeIdle;
+    private boolean isKeyspaceBackup;
+    private boolean allowsIdleEnd;
 
     /**
      * Lists the histories of a target.
@@ -78,16 +79,16 @@ public final class HistoryChoice {
             throw new IOException("there is no backup at this URL");
         }
         for (BackupHistory history : histories) {
-            boolean isShared =
+            boolean isNameShared =
                     histories.stream().filter(each -> each.name().equals(history.name())).count()
                             > 1;
             List<Copy> copies = history.copies();
-            all.add(
-                    new Extent(
-                            isShared ? history.last().name() : history.name(),
+            allCandidates.add(
+                    new Candidate(
+                            isNameShared ? history.lastSegment().name() : history.name(),
                             history,
-                            copies.isEmpty() ? null : copies.getFirst().ready(),
-                            Objects.requireNonNull(history.last().end())));
+                            copies.isEmpty() ? null : copies.getFirst().end(),
+                            Objects.requireNonNull(history.lastSegment().end())));
         }
     }
 
@@ -98,25 +99,27 @@ public final class HistoryChoice {
      * @param cluster the keyspace's cluster ID; empty for the only keyspace that the folder has
      * @throws IOException if there is no such history
      */
-    public void keepKeyspace(String cluster) throws IOException {
-        isOfKeyspace = true;
-        String wanted = cluster.isEmpty() ? all.getLast().cluster() : cluster;
-        List<Extent> own =
-                all.stream().filter(each -> Lineage.isSame(each.cluster(), wanted)).toList();
-        if (cluster.isEmpty() && own.size() < all.size() && all.size() > 1) {
+    public void restrictToKeyspace(String cluster) throws IOException {
+        isKeyspaceBackup = true;
+        String wanted = cluster.isEmpty() ? allCandidates.getLast().cluster() : cluster;
+        List<Candidate> own =
+                allCandidates.stream()
+                        .filter(each -> Lineage.isSame(each.cluster(), wanted))
+                        .toList();
+        if (cluster.isEmpty() && own.size() < allCandidates.size() && allCandidates.size() > 1) {
             throw new IOException(
                     "several keyspaces have had this name; choose a history with --history:"
-                            + lines(all));
+                            + formatAsLines(allCandidates));
         }
         if (!cluster.isEmpty() && own.isEmpty()) {
             throw new IOException(
                     "the backup only has other keyspaces that had this name. If you do want their"
                             + " data, choose a history with --history:"
-                            + lines(all));
+                            + formatAsLines(allCandidates));
         }
         if (!own.isEmpty()) {
-            unlabelled = all.stream().filter(each -> each.cluster().isEmpty()).toList();
-            all.retainAll(own);
+            unlabelled = allCandidates.stream().filter(each -> each.cluster().isEmpty()).toList();
+            allCandidates.retainAll(own);
         }
     }
 
@@ -126,12 +129,15 @@ public final class HistoryChoice {
      *
      * @throws IOException if there is no such history
      */
-    public void keepGroup(String cluster) throws IOException {
-        if (all.stream().noneMatch(each -> each.cluster().equals(cluster))) {
+    public void restrictToClusterId(String cluster) throws IOException {
+        if (allCandidates.stream().noneMatch(each -> each.cluster().equals(cluster))) {
             throw new IOException(
-                    "the backup has no history of cluster " + cluster + ", but:" + lines(all));
+                    "the backup has no history of cluster "
+                            + cluster
+                            + ", but:"
+                            + formatAsLines(allCandidates));
         }
-        all.removeIf(each -> !each.cluster().equals(cluster));
+        allCandidates.removeIf(each -> !each.cluster().equals(cluster));
     }
 
     /**
@@ -139,17 +145,19 @@ public final class HistoryChoice {
      * idle keyspace stores no heartbeats, so its history ends with its last change.
      */
     public void allowIdleEnd() {
-        mayBeIdle = true;
+        allowsIdleEnd = true;
     }
 
     /** The histories with a name, or all of them if it is empty. There is at least one. */
-    public List<Extent> named(String name) throws IOException {
-        List<Extent> found =
-                all.stream().filter(each -> name.isEmpty() || each.name().equals(name)).toList();
+    public List<Candidate> named(String name) throws IOException {
+        List<Candidate> found =
+                allCandidates.stream()
+                        .filter(each -> name.isEmpty() || each.name().equals(name))
+                        .toList();
         if (found.isEmpty()) {
             found = new ArrayList<>();
             // A history can also be chosen by the name of any of its folders.
-            for (Extent each : all) {
+            for (Candidate each : allCandidates) {
                 if (each.history().name().equals(name)
                         || each.history().stretches().stream()
                                 .anyMatch(stretch -> stretch.segment().name().equals(name))) {
@@ -158,13 +166,14 @@ public final class HistoryChoice {
             }
         }
         if (found.isEmpty()) {
-            throw new IOException("there is no history " + name + ", but:" + lines(all));
+            throw new IOException(
+                    "there is no history " + name + ", but:" + formatAsLines(allCandidates));
         }
         return found;
     }
 
     public long highestRevision() {
-        return all.stream().mapToLong(each -> each.last().revision()).max().orElseThrow();
+        return allCandidates.stream().mapToLong(each -> each.last().revision()).max().orElseThrow();
     }
 
     /**
@@ -174,110 +183,112 @@ public final class HistoryChoice {
      * @param warnings is told if the choice rests on clocks, or may not be what the user wants
      * @throws IOException if none or several fit. The message lists the candidates
      */
-    public Extent choose(String name, RestoreGoal goal, Consumer<String> warnings)
+    public Candidate choose(String name, RestoreGoal goal, Consumer<String> warnings)
             throws IOException {
-        List<Extent> offered = named(name);
-        if (offered.stream().allMatch(each -> each.first() == null)) {
+        List<Candidate> candidates = named(name);
+        if (candidates.stream().allMatch(each -> each.first() == null)) {
             throw new IOException("the backup has no complete copy yet");
         }
-        Extent chosen =
+        Candidate chosen =
                 goal.equals(RestoreGoal.NEWEST)
-                        ? chooseNewest(offered, warnings)
-                        : chooseForPastGoal(offered, goal, warnings);
-        if (!chosen.has(goal)) {
+                        ? chooseNewest(candidates, warnings)
+                        : chooseForPastGoal(candidates, goal, warnings);
+        if (!chosen.covers(goal)) {
             requireNoUnlabelledAfter(chosen);
         }
         return chosen;
     }
 
     /**
-     * Fails if a segment without a label has later changes. Each segment of a keyspace has had a
-     * label, so such a segment has lost it, and may continue the chosen history.
+     * Fails if a segment without a label has later changes. A keyspace writes a label into every
+     * segment. So this segment has lost its label, and it may continue the chosen history.
      */
-    private void requireNoUnlabelledAfter(Extent chosen) throws IOException {
-        for (Extent other : unlabelled) {
+    private void requireNoUnlabelledAfter(Candidate chosen) throws IOException {
+        for (Candidate other : unlabelled) {
             if (other.last().millis() > chosen.last().millis()) {
                 throw new IOException(
-                        SegmentLabel.name(other.history().last().name())
+                        SegmentLabel.objectName(other.history().lastSegment().name())
                                 + " is missing or damaged, and its folder has later changes."
                                 + " Choose a history with --history:"
-                                + lines(List.of(chosen, other)));
+                                + formatAsLines(List.of(chosen, other)));
             }
         }
     }
 
-    private Extent chooseNewest(List<Extent> offered, Consumer<String> warnings)
+    private Candidate chooseNewest(List<Candidate> candidates, Consumer<String> warnings)
             throws IOException {
-        List<Extent> unfollowed = open(offered);
-        Extent last = unfollowed.getLast();
-        if (unfollowed.size() > 1) {
-            // Only for histories of release 0.3, which have no cluster ID, may the clocks decide,
-            // and only if the others ended before the last one began.
-            for (Extent other : unfollowed.subList(0, unfollowed.size() - 1)) {
-                if (!last.cluster().isEmpty() || other.last().millis() >= start(last).millis()) {
-                    throw ambiguityError(RestoreGoal.NEWEST, unfollowed);
+        List<Candidate> current = currentHistories(candidates);
+        Candidate newest = current.getLast();
+        if (current.size() > 1) {
+            // Histories of release 0.3 have no cluster ID. If the last history is one of them, it
+            // counts as the newest, provided that all others ended before it began.
+            for (Candidate other : current.subList(0, current.size() - 1)) {
+                if (!newest.cluster().isEmpty()
+                        || other.last().millis() >= start(newest).millis()) {
+                    throw ambiguityError(RestoreGoal.NEWEST, current);
                 }
             }
             warnings.accept(
                     "release 0.3 has not recorded which history is the newest; going by their clocks:"
-                            + lines(unfollowed));
+                            + formatAsLines(current));
         }
-        if (last.first() == null) {
+        if (newest.first() == null) {
             throw new IOException(
                     "the newest state cannot be restored, because its history has no complete copy."
                             + " Choose an older one with --history:"
-                            + lines(offered));
+                            + formatAsLines(candidates));
         }
-        if (offered.stream().anyMatch(each -> each.last().revision() > last.last().revision())) {
+        if (candidates.stream()
+                .anyMatch(each -> each.last().revision() > newest.last().revision())) {
             warnings.accept(
                     "the newest history ends at a lower revision than an earlier one, so the cluster was"
                             + " restored or has started empty. To take another one, use --history:"
-                            + lines(offered));
+                            + formatAsLines(candidates));
         }
-        return last;
+        return newest;
     }
 
     /**
-     * Returns the histories that no later history has followed. Each may have the current state of
+     * Returns the histories that no later history has replaced. Each may have the current state of
      * some cluster.
      */
-    public List<Extent> open(List<Extent> offered) throws IOException {
-        List<Extent> unfollowed = new ArrayList<>();
-        for (Extent each : offered) {
-            if (offered.size() == 1 || !isFollowed(each)) {
-                unfollowed.add(each);
+    public List<Candidate> currentHistories(List<Candidate> candidates) throws IOException {
+        List<Candidate> current = new ArrayList<>();
+        for (Candidate each : candidates) {
+            if (candidates.size() == 1 || !isReplaced(each)) {
+                current.add(each);
             }
         }
-        return unfollowed.isEmpty() ? offered : unfollowed;
+        return current.isEmpty() ? candidates : current;
     }
 
     /**
      * Whether a later history of the same cluster, or of a restore of it, has taken the place of
      * this one.
      */
-    private boolean isFollowed(Extent extent) throws IOException {
-        Segment last = extent.history().last();
+    private boolean isReplaced(Candidate candidate) throws IOException {
+        Segment last = candidate.history().lastSegment();
         for (Segment other : listing.segments()) {
-            if (listing.succeeds(other, last)) {
+            if (listing.isSuccessor(other, last)) {
                 return true;
             }
         }
-        for (Extent other : all) {
-            // A restore changes the cluster ID, but keeps its lineage. Of the raft groups that a
-            // keyspace has had, only one is active at a time.
-            if (!other.cluster().equals(extent.cluster())
-                    && Lineage.isSame(other.cluster(), extent.cluster())
-                    && other.history().last().number() > last.number()
+        for (Candidate other : allCandidates) {
+            // A restore changes the cluster ID, but Lineage still recognizes it. A restored
+            // keyspace always replaces the earlier one, because only one of them can be active.
+            if (!other.cluster().equals(candidate.cluster())
+                    && Lineage.isSame(other.cluster(), candidate.cluster())
+                    && other.history().lastSegment().number() > last.number()
                     // But a main store may keep running beside a trial restore of it, so it must
                     // have ended before the other began.
-                    && (isOfKeyspace
-                            || extent.last().millis()
+                    && (isKeyspaceBackup
+                            || candidate.last().millis()
                                     <= start(other).millis() + RestoreGoal.SKEW_MILLIS)) {
                 return true;
             }
-            boolean isUnlabelled = other.cluster().isEmpty() || extent.cluster().isEmpty();
-            if ((isUnlabelled && continuesLog(other, extent))
-                    || listing.overtakes(other.history().last(), last)) {
+            boolean isUnlabelled = other.cluster().isEmpty() || candidate.cluster().isEmpty();
+            if ((isUnlabelled && continuesLog(other, candidate))
+                    || listing.supersedes(other.history().lastSegment(), last)) {
                 return true;
             }
         }
@@ -288,7 +299,7 @@ public final class HistoryChoice {
      * Whether {@code later} begins after the end of {@code earlier} by index, revision and time, as
      * if it continued the same log after a gap.
      */
-    private static boolean continuesLog(Extent later, Extent earlier) throws IOException {
+    private static boolean continuesLog(Candidate later, Candidate earlier) throws IOException {
         Moment start = start(later);
         Moment end = earlier.last();
         return start.index() > end.index()
@@ -297,37 +308,39 @@ public final class HistoryChoice {
     }
 
     /** The first moment that a history has, even if it cannot be restored. */
-    public static Moment start(Extent extent) throws IOException {
-        for (BackupHistory.Stretch stretch : extent.history().stretches()) {
+    public static Moment start(Candidate candidate) throws IOException {
+        for (BackupHistory.Stretch stretch : candidate.history().stretches()) {
             Moment first = stretch.segment().first();
             if (first != null) {
                 return first;
             }
         }
-        return extent.last();
+        return candidate.last();
     }
 
     /** Chooses the history for a goal with a revision or a time. */
-    private Extent chooseForPastGoal(
-            List<Extent> offered, RestoreGoal goal, Consumer<String> warnings) throws IOException {
-        List<Extent> found = new ArrayList<>();
-        for (Extent each : offered) {
-            if (each.has(goal) || isUnchangedUntil(each, goal)) {
-                found.add(each);
+    private Candidate chooseForPastGoal(
+            List<Candidate> candidates, RestoreGoal goal, Consumer<String> warnings)
+            throws IOException {
+        List<Candidate> covering = new ArrayList<>();
+        for (Candidate each : candidates) {
+            if (each.covers(goal) || isUnchangedUntil(each, goal)) {
+                covering.add(each);
             }
         }
-        List<Extent> unfollowed = open(offered);
-        Extent idle = found.isEmpty() && mayBeIdle ? idleAt(offered, goal) : null;
+        List<Candidate> current = currentHistories(candidates);
+        Candidate idle =
+                covering.isEmpty() && allowsIdleEnd ? findIdleHistory(candidates, goal) : null;
         if (idle != null) {
             return idle;
         }
-        if (found.isEmpty()) {
+        if (covering.isEmpty()) {
             // Allow a time just after the end. A user who notes the time after the last write gets
             // a slightly later time than that write has.
-            for (Extent each : unfollowed) {
+            for (Candidate each : current) {
                 if (each.beginsBefore(goal)
                         && goal.millis() <= each.last().millis() + RestoreGoal.SKEW_MILLIS) {
-                    found.add(each);
+                    covering.add(each);
                     warnings.accept(
                             "the backup ends shortly before "
                                     + goal
@@ -337,30 +350,33 @@ public final class HistoryChoice {
                 }
             }
         }
-        if (found.isEmpty()) {
-            throw notCoveredError(offered, goal);
+        if (covering.isEmpty()) {
+            throw notCoveredError(candidates, goal);
         }
-        Extent chosen = found.getLast();
-        List<Extent> rivals = new ArrayList<>();
-        for (Extent other : offered) {
-            // A history that has the goal is a rival if its state there differs. One that ends
-            // before the goal is a rival if its cluster may still run, because that cluster must
-            // not get the state of another one.
+        Candidate chosen = covering.getLast();
+        List<Candidate> chosenAndRivals = new ArrayList<>();
+        for (Candidate other : candidates) {
+            // A rival is a history that the user might mean instead. A history that covers the goal
+            // is a rival if its state there differs.
+            // A history that ends before the goal is a rival if its cluster may still run, because
+            // that cluster must not get the state of another one. There are two exceptions: it is
+            // from release 0.3 and ended before the chosen one began, or the goal is a revision and
+            // the chosen history has been replaced.
             boolean isRival =
-                    found.contains(other)
-                            ? !agree(other, chosen, goal)
-                            : unfollowed.contains(other)
+                    covering.contains(other)
+                            ? !haveSameStateAt(other, chosen, goal)
+                            : current.contains(other)
                                     && other.beginsBefore(goal)
                                     && !(other.cluster().isEmpty()
                                             && other.last().millis() < start(chosen).millis())
                                     && (goal.revision() == RestoreGoal.ANY
-                                            || unfollowed.contains(chosen));
+                                            || current.contains(chosen));
             if (isRival || other.equals(chosen)) {
-                rivals.add(other);
+                chosenAndRivals.add(other);
             }
         }
-        if (rivals.size() > 1) {
-            throw ambiguityError(goal, rivals);
+        if (chosenAndRivals.size() > 1) {
+            throw ambiguityError(goal, chosenAndRivals);
         }
         return chosen;
     }
@@ -369,37 +385,40 @@ public final class HistoryChoice {
      * Returns the history that was the current one at the goal's time, although it ends earlier
      * because the keyspace was idle; null if there is none.
      */
-    private @Nullable Extent idleAt(List<Extent> offered, RestoreGoal goal) throws IOException {
-        Extent present = null;
-        for (Extent each : offered) {
-            present = start(each).millis() <= goal.millis() ? each : present;
+    private @Nullable Candidate findIdleHistory(List<Candidate> candidates, RestoreGoal goal)
+            throws IOException {
+        Candidate lastStarted = null;
+        for (Candidate each : candidates) {
+            lastStarted = start(each).millis() <= goal.millis() ? each : lastStarted;
         }
-        if (goal.millis() == RestoreGoal.ANY || present == null || !present.beginsBefore(goal)) {
+        if (goal.millis() == RestoreGoal.ANY
+                || lastStarted == null
+                || !lastStarted.beginsBefore(goal)) {
             return null;
         }
-        for (Extent next : all) {
+        for (Candidate next : allCandidates) {
             // The same log goes on after a gap, in which the keyspace was not idle.
-            if (next.cluster().equals(present.cluster()) && continuesLog(next, present)) {
+            if (next.cluster().equals(lastStarted.cluster()) && continuesLog(next, lastStarted)) {
                 return null;
             }
         }
-        return present;
+        return lastStarted;
     }
 
     /**
      * Whether the goal's time lies in the gap between a history and the next one, and no key has
      * changed in that gap.
      */
-    private boolean isUnchangedUntil(Extent extent, RestoreGoal goal) throws IOException {
-        if (goal.millis() == RestoreGoal.ANY || !extent.beginsBefore(goal)) {
+    private boolean isUnchangedUntil(Candidate candidate, RestoreGoal goal) throws IOException {
+        if (goal.millis() == RestoreGoal.ANY || !candidate.beginsBefore(goal)) {
             return false;
         }
-        for (Extent next : all) {
+        for (Candidate next : allCandidates) {
             Moment first = next.first();
             if (first != null
                     && first.millis() > goal.millis()
-                    && first.revision() == extent.last().revision()
-                    && continuesLog(next, extent)) {
+                    && first.revision() == candidate.last().revision()
+                    && continuesLog(next, candidate)) {
                 return true;
             }
         }
@@ -407,48 +426,55 @@ public final class HistoryChoice {
     }
 
     /** Whether two histories that both cover the goal have the same state there. */
-    private boolean agree(Extent one, Extent other, RestoreGoal goal) throws IOException {
-        Segment oneLast = one.history().last();
-        Segment otherLast = other.history().last();
+    private boolean haveSameStateAt(Candidate one, Candidate other, RestoreGoal goal)
+            throws IOException {
+        Segment oneLast = one.history().lastSegment();
+        Segment otherLast = other.history().lastSegment();
         boolean meetAtGoal =
                 one.last().revision() == goal.revision()
                         && Objects.requireNonNull(other.first()).revision() == goal.revision();
         return meetAtGoal
                 || segmentAt(one, goal).equals(segmentAt(other, goal))
-                || listing.overtakes(oneLast, otherLast)
-                || listing.overtakes(otherLast, oneLast);
+                || listing.supersedes(oneLast, otherLast)
+                || listing.supersedes(otherLast, oneLast);
     }
 
     /** Returns the name of the segment in which a history reaches the goal. */
-    private static String segmentAt(Extent extent, RestoreGoal goal) throws IOException {
-        for (BackupHistory.Stretch stretch : extent.history().stretches()) {
+    private static String segmentAt(Candidate candidate, RestoreGoal goal) throws IOException {
+        for (BackupHistory.Stretch stretch : candidate.history().stretches()) {
             Moment limit = stretch.limit();
-            if (limit != null && (!goal.includes(limit) || goal.isMetBy(limit))) {
+            if (limit != null && (!goal.includes(limit) || goal.isExactlyAt(limit))) {
                 return stretch.segment().name();
             }
         }
-        return extent.history().last().name();
+        return candidate.history().lastSegment().name();
     }
 
-    private static IOException notCoveredError(List<Extent> offered, RestoreGoal goal) {
-        List<Extent> before = offered.stream().filter(each -> each.beginsBefore(goal)).toList();
+    private static IOException notCoveredError(List<Candidate> candidates, RestoreGoal goal) {
+        List<Candidate> before =
+                candidates.stream().filter(each -> each.beginsBefore(goal)).toList();
         String last =
                 goal.millis() == RestoreGoal.ANY || before.isEmpty()
                         ? ""
                         : " The last moment before it is " + before.getLast().last() + ".";
         return new IOException(
-                "the backup does not have " + goal + "." + last + " It has:" + lines(offered));
+                "the backup does not have "
+                        + goal
+                        + "."
+                        + last
+                        + " It has:"
+                        + formatAsLines(candidates));
     }
 
-    private static IOException ambiguityError(RestoreGoal goal, List<Extent> rivals) {
+    private static IOException ambiguityError(RestoreGoal goal, List<Candidate> rivals) {
         return new IOException(
                 "several histories may have "
                         + goal
                         + "; choose one with --history:"
-                        + lines(rivals));
+                        + formatAsLines(rivals));
     }
 
-    private static String lines(List<Extent> extents) {
-        return extents.stream().map(each -> "\n  " + each).collect(Collectors.joining());
+    private static String formatAsLines(List<Candidate> candidates) {
+        return candidates.stream().map(each -> "\n  " + each).collect(Collectors.joining());
     }
 }

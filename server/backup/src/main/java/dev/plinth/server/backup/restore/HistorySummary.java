@@ -2,7 +2,7 @@ package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupHistory;
-import dev.plinth.server.backup.archive.BackupHistory.Link;
+import dev.plinth.server.backup.archive.BackupHistory.ClippedDelta;
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
@@ -24,8 +24,8 @@ import java.util.Set;
  * @param bytes the stored size of the history
  */
 public record HistorySummary(List<Span> spans, List<String> problems, long bytes) {
-    /** How often the target is listed at most. */
-    private static final int LOOKS_MAX = 4;
+    /** The maximum number of times that {@link #of} lists the backup's objects. */
+    private static final int LISTINGS_MAX = 4;
 
     /**
      * A period in which every moment can be restored, with the number of its usable full copies.
@@ -42,10 +42,12 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             throws IOException {
         // A member may be deleting what has expired. An object only counts as missing if two
         // listings in a row lack it.
-        HistorySummary summary = look(archive, history, check);
-        for (int looks = 1; looks < LOOKS_MAX && !summary.problems().isEmpty(); looks++) {
+        HistorySummary summary = listAndSummarize(archive, history, check);
+        for (int listings = 1;
+                listings < LISTINGS_MAX && !summary.problems().isEmpty();
+                listings++) {
             HistorySummary before = summary;
-            summary = look(archive, history, check);
+            summary = listAndSummarize(archive, history, check);
             if (summary.problems().equals(before.problems())) {
                 break;
             }
@@ -53,10 +55,10 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
         return summary;
     }
 
-    private static HistorySummary look(Archive archive, BackupHistory seen, ContentCheck check)
-            throws IOException {
+    private static HistorySummary listAndSummarize(
+            Archive archive, BackupHistory earlierView, ContentCheck check) throws IOException {
         SegmentListing listing = new SegmentListing(archive);
-        BackupHistory history = listing.history(listing.segment(seen.last().name()));
+        BackupHistory history = listing.history(listing.segment(earlierView.lastSegment().name()));
         // The copies are listed first, because a member may be writing: it stores the object that
         // completes a copy after the copy's content.
         List<Copy> copies = history.copies();
@@ -64,7 +66,7 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
         Set<String> stored = new HashSet<>();
         long bytes = 0;
         for (BackupHistory.Stretch stretch : history.stretches()) {
-            String damage = stretch.segment().damage();
+            String damage = stretch.segment().labelDamage();
             if (damage != null) {
                 problems.add(damage);
             }
@@ -81,21 +83,22 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
         }
         Coverage listed = new Coverage();
         Coverage usable = new Coverage();
-        List<Link> damaged = new ArrayList<>();
-        BackupHistory.Links links = history.links(firstIndex(copies));
-        for (Link link = links.next(); link != null; link = links.next()) {
-            String name = link.delta().name();
-            bytes += link.delta().bytes();
-            listed.add(link);
+        List<ClippedDelta> damaged = new ArrayList<>();
+        BackupHistory.ClippedDeltas deltas = history.deltasAfter(firstIndex(copies));
+        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
+            String name = clipped.delta().name();
+            bytes += clipped.delta().bytes();
+            listed.add(clipped);
             if (check.damaged().containsKey(name)) {
-                damaged.add(link);
-            } else if (!check.locked().containsKey(name)) {
-                usable.add(link);
+                damaged.add(clipped);
+            } else if (!check.undecryptable().containsKey(name)) {
+                usable.add(clipped);
             }
         }
-        for (Link link : damaged) {
-            if (usable.reach(link.delta().after()).index() < link.last().index()) {
-                problems.add(Objects.requireNonNull(check.damaged().get(link.delta().name())));
+        // A damaged delta is only a problem if the usable deltas do not cover its changes.
+        for (ClippedDelta clipped : damaged) {
+            if (usable.lastReachable(clipped.delta().after()).index() < clipped.last().index()) {
+                problems.add(Objects.requireNonNull(check.damaged().get(clipped.delta().name())));
             }
         }
         if (!copies.isEmpty()) {
@@ -124,22 +127,26 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             if (problem != null) {
                 problems.add(problem);
             }
-            isUsable &= problem == null && !check.locked().containsKey(name);
+            isUsable &= problem == null && !check.undecryptable().containsKey(name);
         }
         return isUsable;
     }
 
+    /**
+     * Finds the restorable periods. Each begins at the end of a copy, and lasts as long as the
+     * deltas continue without a gap.
+     */
     private static List<Span> spans(List<Copy> copies, Coverage deltas) {
         List<Span> spans = new ArrayList<>();
         for (Copy copy : copies) {
-            if (!spans.isEmpty() && copy.ready().index() <= spans.getLast().last().index()) {
+            if (!spans.isEmpty() && copy.end().index() <= spans.getLast().last().index()) {
                 Span span = spans.removeLast();
                 spans.add(new Span(span.first(), span.last(), span.copies() + 1));
                 continue;
             }
-            Moment last = deltas.reach(copy.start());
-            if (last.index() >= copy.ready().index()) {
-                spans.add(new Span(copy.ready(), last, /* copies= */ 1));
+            Moment last = deltas.lastReachable(copy.start());
+            if (last.index() >= copy.end().index()) {
+                spans.add(new Span(copy.end(), last, /* copies= */ 1));
             }
         }
         return spans;
@@ -150,8 +157,8 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             BackupHistory history, List<Copy> copies, Coverage deltas, List<String> problems)
             throws IOException {
         // Do not use the history's end, because it may have moved on since the deltas were listed.
-        Moment to = deltas.last(copies.getLast().ready());
-        SegmentLabel label = history.last().label();
+        Moment to = deltas.endOrAtLeast(copies.getLast().end());
+        SegmentLabel label = history.lastSegment().label();
         to = label != null && label.start().index() > to.index() ? label.start() : to;
         for (Coverage.Period gap : deltas.gaps(copies.getFirst().start(), to)) {
             if (!hasExpired(history, gap)) {
@@ -163,13 +170,13 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
     }
 
     /**
-     * Whether a gap is no loss, because it only spans a segment's changes before its oldest copy.
-     * Those may expire while the segment before it stays, if that segment belongs to another
-     * cluster, or if release 0.3 leads.
+     * Whether a gap comes from normal expiry: it only spans a segment's changes before its oldest
+     * copy. Expiry leaves such a gap if it keeps the preceding segment. That happens if that
+     * segment belongs to another cluster, or if the leader runs release 0.3.
      */
     private static boolean hasExpired(BackupHistory history, Coverage.Period gap)
             throws IOException {
-        Segment segment = history.since(gap.after().index()).getFirst().segment();
+        Segment segment = history.stretchesAfter(gap.after().index()).getFirst().segment();
         SegmentLabel label = segment.label();
         return label != null
                 && label.parent() != null

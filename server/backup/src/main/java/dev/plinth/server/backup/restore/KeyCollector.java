@@ -19,47 +19,48 @@ import org.jspecify.annotations.Nullable;
  * keeps only the newest version of each, so keys can be read from a backup without a full restore.
  */
 public final class KeyCollector implements BackupReplay.Receiver {
-    private final MemorySegment wanted;
+    private final MemorySegment keyOrPrefix;
     private final boolean isPrefix;
     private final KeyValueView pair = new KeyValueView();
-    private final Map<byte[], byte[]> found = new TreeMap<>(Arrays::compareUnsigned);
+    private final Map<byte[], byte[]> encodedPairsByKey = new TreeMap<>(Arrays::compareUnsigned);
 
     public KeyCollector(byte[] key, boolean isPrefix) {
-        this.wanted = MemorySegment.ofArray(key);
+        this.keyOrPrefix = MemorySegment.ofArray(key);
         this.isPrefix = isPrefix;
     }
 
     @Override
     public void reset() {
-        found.clear();
+        encodedPairsByKey.clear();
     }
 
     @Override
-    public void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value) {
+    public void row(SchemaBucket bucket, MemorySegment rowKey, @Nullable MemorySegment value) {
         if (bucket != SchemaBucket.KEY || value == null) {
             return;
         }
+        // In this bucket, a row's key is a revision, and its value is an encoded KeyValue.
         pair.wrap(value, 0, value.byteSize());
-        long differsAt = value.asSlice(pair.keyOffset(), pair.keyLength()).mismatch(wanted);
-        // differsAt is negative for the same key. A row with an empty key is no user's key: a
-        // restore writes it to raise the revision.
+        long differsAt = value.asSlice(pair.keyOffset(), pair.keyLength()).mismatch(keyOrPrefix);
+        // differsAt is negative if the keys are equal. Skip a pair with an empty key: it is not
+        // user data, but was written by a restore to raise the revision.
         if (pair.keyLength() > 0
-                && (differsAt < 0 || (isPrefix && differsAt == wanted.byteSize()))) {
-            if (RevisionKey.isTombstone(key, 0, key.byteSize())) {
-                found.remove(pair.key());
+                && (differsAt < 0 || (isPrefix && differsAt == keyOrPrefix.byteSize()))) {
+            if (RevisionKey.isTombstone(rowKey, 0, rowKey.byteSize())) {
+                encodedPairsByKey.remove(pair.key());
             } else {
-                found.put(pair.key(), value.toArray(ValueLayout.JAVA_BYTE));
+                encodedPairsByKey.put(pair.key(), value.toArray(ValueLayout.JAVA_BYTE));
             }
         }
     }
 
     @Override
-    public void pause(boolean isComplete) {}
+    public void endOfObject(boolean isConsistent) {}
 
     /** Returns the collected keys and values, in the order of their keys. */
     public List<KeyValue> pairs() throws IOException {
         List<KeyValue> pairs = new ArrayList<>();
-        for (byte[] encoded : found.values()) {
+        for (byte[] encoded : encodedPairsByKey.values()) {
             pairs.add(KeyValue.parseFrom(encoded));
         }
         return pairs;

@@ -12,15 +12,15 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 
 /**
- * Reads the objects of a backup in order, and a few of them in advance, so that the delays of a
- * target overlap.
+ * Returns the objects of a backup in order. It reads the next few in parallel, to hide the latency
+ * of the backup's storage.
  */
 final class ReadAhead {
-    private static final int WINDOW = 4;
+    private static final int PARALLEL_READS_MAX = 4;
 
     private final Archive archive;
     private final Iterator<String> names;
-    private final Deque<Future<byte[]>> started = new ArrayDeque<>();
+    private final Deque<Future<byte[]>> pendingReads = new ArrayDeque<>();
 
     ReadAhead(Archive archive, List<String> names) {
         this.archive = archive;
@@ -33,14 +33,14 @@ final class ReadAhead {
      * @throws BadObjectException if it is missing or damaged; the next call continues after it
      */
     byte[] next() throws IOException {
-        while (started.size() < WINDOW && names.hasNext()) {
+        while (pendingReads.size() < PARALLEL_READS_MAX && names.hasNext()) {
             String name = names.next();
             FutureTask<byte[]> read = new FutureTask<>(() -> archive.read(name));
             Thread.startVirtualThread(read);
-            started.add(read);
+            pendingReads.add(read);
         }
         try {
-            return started.remove().get();
+            return pendingReads.remove().get();
         } catch (ExecutionException e) {
             if (e.getCause() instanceof Error error) {
                 // A lack of memory must not pass for a damaged backup.

@@ -13,17 +13,21 @@ public record RestoreGoal(long revision, long millis) {
     /** The value of a revision or time that is not limited. */
     public static final long ANY = Long.MAX_VALUE;
 
+    /** How far the clocks of members may differ without making times ambiguous. */
     static final long SKEW_MILLIS = Moment.SKEW_MILLIS;
 
     public static final RestoreGoal NEWEST = new RestoreGoal(ANY, ANY);
 
-    /** Whether a moment is not after the goal. */
+    /** Whether a moment, which is a store's state after one log entry, is at or before the goal. */
     boolean includes(Moment moment) {
         return moment.revision() <= revision && moment.millis() <= millis;
     }
 
-    /** Whether a moment is what the user asked for, even if nothing is known about later ones. */
-    boolean isMetBy(Moment moment) {
+    /**
+     * Whether a moment has exactly the requested revision or time, so that later moments need not
+     * be known.
+     */
+    boolean isExactlyAt(Moment moment) {
         return moment.revision() == revision || moment.millis() == millis;
     }
 

@@ -40,20 +40,20 @@ import java.util.concurrent.TimeUnit;
  *  /_etcd/registry/TOKEN/members/ID-HEX   name=url,name=url2 of one of them
  * </pre>
  *
- * <p>The members with the lowest create revisions form the cluster. A token can only be used for
- * one cluster. If the service cannot be reached, each step is retried after 2, 4, … 256 seconds,
- * forever.
+ * <p>The members with the lowest create revisions form the cluster, and are its <em>founders</em>.
+ * A discovery token can only be used for one cluster. If the service cannot be reached, each step
+ * is retried after 2, 4, … 256 seconds, forever.
  */
 public final class DiscoveryService {
     private static final int BACKOFF_EXPONENT_MAX = 8;
     private static final int FOUNDERS_MAX = 1000;
-    private static final Metadata.Key<String> TOKEN =
+    private static final Metadata.Key<String> AUTH_TOKEN_HEADER =
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
 
     /** Sleeps between two attempts. */
-    public interface Pause {
+    public interface Sleeper {
         /** Returns after this many seconds. */
-        void seconds(long seconds) throws InterruptedException;
+        void sleepSeconds(long seconds) throws InterruptedException;
     }
 
     /** A part of the discovery that is repeated until it succeeds. */
@@ -63,20 +63,21 @@ public final class DiscoveryService {
 
     private final Channel service;
     private final Metadata headers = new Metadata();
-    private final DiscoveryConfig.Login settings;
-    private final Pause pause;
+    private final DiscoveryConfig.CallSettings settings;
+    private final Sleeper sleeper;
     private final Log log;
     private final String registry;
     private final String membersPrefix;
 
     /**
      * @param service connects to the other etcd cluster
-     * @param pause sleeps between attempts
+     * @param sleeper sleeps between attempts
      */
-    public DiscoveryService(Channel service, DiscoveryConfig.Login settings, Pause pause, Log log) {
+    public DiscoveryService(
+            Channel service, DiscoveryConfig.CallSettings settings, Sleeper sleeper, Log log) {
         this.service = service;
         this.settings = settings;
-        this.pause = pause;
+        this.sleeper = sleeper;
         this.log = log;
         // Like etcd, this drops slashes at the ends of the token.
         this.registry = Path.of("/_etcd/registry", settings.token()).normalize().toString();
@@ -93,23 +94,23 @@ public final class DiscoveryService {
      */
     public String join(String memberId, String ownUrls)
             throws DiscoveryException, InterruptedException {
-        int size = size();
-        String own = membersPrefix + memberId;
-        RangeResponse present = retried(this::members);
-        requirePlace(present, size, own);
-        retried(calls -> put(calls, own, ownUrls));
+        int size = readClusterSize();
+        String ownKey = membersPrefix + memberId;
+        RangeResponse present = withRetries(this::listMembers);
+        requireRoomInCluster(present, size, ownKey);
+        withRetries(channel -> put(channel, ownKey, ownUrls));
         // Others may have taken the last places in the meantime.
-        RangeResponse registered = retried(this::members);
-        requirePlace(registered, size, own);
-        Map<String, String> founders = retried(calls -> awaitFounders(calls, size));
+        RangeResponse registered = withRetries(this::listMembers);
+        requireRoomInCluster(registered, size, ownKey);
+        Map<String, String> founders = withRetries(channel -> awaitFounders(channel, size));
         return String.join(",", founders.values().stream().limit(size).toList());
     }
 
     /** Gets an authentication token for the next requests, unless there is one. */
-    private void authenticate(Channel calls) {
+    private void authenticate(Channel channel) {
         if (settings.user().isEmpty()
                 || settings.password().isEmpty()
-                || headers.containsKey(TOKEN)) {
+                || headers.containsKey(AUTH_TOKEN_HEADER)) {
             return;
         }
         AuthenticateRequest request =
@@ -119,9 +120,12 @@ public final class DiscoveryService {
                         .build();
         try {
             headers.put(
-                    TOKEN,
+                    AUTH_TOKEN_HEADER,
                     ClientCalls.blockingUnaryCall(
-                                    calls, AuthGrpc.getAuthenticateMethod(), deadline(), request)
+                                    channel,
+                                    AuthGrpc.getAuthenticateMethod(),
+                                    optionsWithDeadline(),
+                                    request)
                             .getToken());
         } catch (StatusRuntimeException e) {
             if (!EtcdError.AUTH_NOT_ENABLED.text().equals(e.getStatus().getDescription())) {
@@ -131,13 +135,13 @@ public final class DiscoveryService {
     }
 
     /** Reads the number of initial members, which the operator has set. */
-    private int size() throws DiscoveryException, InterruptedException {
+    private int readClusterSize() throws DiscoveryException, InterruptedException {
         String key = registry + "/_config/size";
         RangeRequest request = RangeRequest.newBuilder().setKey(utf8(key)).build();
         RangeResponse found =
-                retried(calls ->
+                withRetries(channel ->
                         ClientCalls.blockingUnaryCall(
-                                calls, KVGrpc.getRangeMethod(), deadline(), request));
+                                channel, KVGrpc.getRangeMethod(), optionsWithDeadline(), request));
         if (found.getKvsCount() == 0) {
             throw new DiscoveryException("discovery: size key not found");
         }
@@ -149,7 +153,7 @@ public final class DiscoveryService {
     }
 
     /** Lists the registered members in the order of their registration. */
-    private RangeResponse members(Channel calls) {
+    private RangeResponse listMembers(Channel channel) {
         RangeRequest request =
                 RangeRequest.newBuilder()
                         .setKey(utf8(membersPrefix))
@@ -158,24 +162,27 @@ public final class DiscoveryService {
                         .setSortOrder(RangeRequest.SortOrder.ASCEND)
                         .setLimit(FOUNDERS_MAX)
                         .build();
-        return ClientCalls.blockingUnaryCall(calls, KVGrpc.getRangeMethod(), deadline(), request);
+        return ClientCalls.blockingUnaryCall(
+                channel, KVGrpc.getRangeMethod(), optionsWithDeadline(), request);
     }
 
     /** Writes a key. Always returns true, because a {@link Step} needs a result. */
-    private Boolean put(Channel calls, String key, String value) {
+    private Boolean put(Channel channel, String key, String value) {
         PutRequest request =
                 PutRequest.newBuilder().setKey(utf8(key)).setValue(utf8(value)).build();
-        var _ = ClientCalls.blockingUnaryCall(calls, KVGrpc.getPutMethod(), deadline(), request);
+        var _ =
+                ClientCalls.blockingUnaryCall(
+                        channel, KVGrpc.getPutMethod(), optionsWithDeadline(), request);
         return true;
     }
 
     /** Throws if enough other members have registered before this one to fill the cluster. */
-    private void requirePlace(RangeResponse members, int size, String own)
+    private void requireRoomInCluster(RangeResponse members, int size, String ownKey)
             throws DiscoveryException {
         boolean isAmongFirst =
                 members.getKvsList().stream()
                         .limit(size)
-                        .anyMatch(member -> member.getKey().toStringUtf8().equals(own));
+                        .anyMatch(member -> member.getKey().toStringUtf8().equals(ownKey));
         if (!isAmongFirst && members.getKvsCount() >= size) {
             log.warn("failed to bootstrap; discovery token was already used");
             log.warn("do not reuse discovery token; generate a new one to bootstrap a cluster");
@@ -187,13 +194,13 @@ public final class DiscoveryService {
      * Returns the registered members once there are enough. This lists them first, because a watch
      * cannot continue from a revision that was compacted.
      */
-    private Map<String, String> awaitFounders(Channel calls, int size)
+    private Map<String, String> awaitFounders(Channel channel, int size)
             throws StatusException, InterruptedException {
         Map<String, String> founders = new LinkedHashMap<>();
-        RangeResponse registered = members(calls);
-        registered.getKvsList().forEach(member -> add(founders, member));
+        RangeResponse registered = listMembers(channel);
+        registered.getKvsList().forEach(member -> addIfValid(founders, member));
         if (founders.size() < size) {
-            awaitMore(calls, registered.getHeader().getRevision() + 1, size, founders);
+            awaitMore(channel, registered.getHeader().getRevision() + 1, size, founders);
         }
         return founders;
     }
@@ -202,11 +209,11 @@ public final class DiscoveryService {
      * Watches from revision {@code from} on, and adds newly registered members to {@code founders}
      * until it has {@code size} of them.
      */
-    private void awaitMore(Channel calls, long from, int size, Map<String, String> founders)
+    private void awaitMore(Channel channel, long from, int size, Map<String, String> founders)
             throws StatusException, InterruptedException {
         BlockingClientCall<WatchRequest, WatchResponse> watch =
                 ClientCalls.blockingBidiStreamingCall(
-                        calls, WatchGrpc.getWatchMethod(), CallOptions.DEFAULT);
+                        channel, WatchGrpc.getWatchMethod(), CallOptions.DEFAULT);
         try {
             watch.write(
                     WatchRequest.newBuilder()
@@ -223,7 +230,7 @@ public final class DiscoveryService {
                 }
                 for (Event event : response.getEventsList()) {
                     if (event.getType() == Event.EventType.PUT) {
-                        add(founders, event.getKv());
+                        addIfValid(founders, event.getKv());
                         log.info("found peer from discovery service", "total", founders.size());
                     }
                 }
@@ -234,10 +241,10 @@ public final class DiscoveryService {
     }
 
     /**
-     * Puts a registration into {@code founders}, which maps registry keys to their values. Only
-     * logs an invalid or repeated one.
+     * Puts a registration into {@code founders}, which maps registry keys to their values. An
+     * invalid or repeated registration is logged and skipped.
      */
-    private void add(Map<String, String> founders, KeyValue member) {
+    private void addIfValid(Map<String, String> founders, KeyValue member) {
         String key = member.getKey().toStringUtf8();
         String value = member.getValue().toStringUtf8();
         if (!key.substring(membersPrefix.length()).matches("[0-9a-f]{1,16}")) {
@@ -249,17 +256,17 @@ public final class DiscoveryService {
         }
     }
 
-    private <T> T retried(Step<T> step) throws InterruptedException {
+    private <T> T withRetries(Step<T> step) throws InterruptedException {
         for (int failures = 1; ; failures++) {
             try {
-                Channel calls =
+                Channel channel =
                         ClientInterceptors.intercept(
                                 service, MetadataUtils.newAttachHeadersInterceptor(headers));
-                authenticate(calls);
-                return step.run(calls);
+                authenticate(channel);
+                return step.run(channel);
             } catch (StatusException | StatusRuntimeException e) {
                 // The authentication token may have expired.
-                headers.discardAll(TOKEN);
+                headers.discardAll(AUTH_TOKEN_HEADER);
                 long seconds = 1L << Math.min(failures, BACKOFF_EXPONENT_MAX);
                 log.warn(
                         "retry connecting to discovery service",
@@ -268,13 +275,14 @@ public final class DiscoveryService {
                                 + (e.getCause() == null ? "" : ": " + e.getCause().getMessage()),
                         "backoff",
                         seconds + "s");
-                pause.seconds(seconds);
+                sleeper.sleepSeconds(seconds);
             }
         }
     }
 
-    private CallOptions deadline() {
-        return CallOptions.DEFAULT.withDeadlineAfter(settings.requestNanos(), TimeUnit.NANOSECONDS);
+    private CallOptions optionsWithDeadline() {
+        return CallOptions.DEFAULT.withDeadlineAfter(
+                settings.requestTimeoutNanos(), TimeUnit.NANOSECONDS);
     }
 
     private static ByteString utf8(String text) {

@@ -41,11 +41,11 @@ public final class DnsNameService implements NameService {
      * than "no such name", because that lookup might have had the records.
      */
     @Override
-    public List<Target> services(String name) throws IOException {
+    public List<Target> srvRecords(String name) throws IOException {
         NamingException failure = null;
-        for (String full : searchList.get().complete(name)) {
+        for (String full : searchList.get().candidateNames(name)) {
             try {
-                List<Target> targets = ask(full);
+                List<Target> targets = querySrv(full);
                 if (!targets.isEmpty()) {
                     return targets;
                 }
@@ -65,7 +65,7 @@ public final class DnsNameService implements NameService {
      * returns text.
      */
     @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // JNDI asks for a Hashtable
-    private List<Target> ask(String name) throws IOException, NamingException {
+    private List<Target> querySrv(String name) throws IOException, NamingException {
         Hashtable<String, String> environment = new Hashtable<>();
         environment.put(Context.INITIAL_CONTEXT_FACTORY, "com.sun.jndi.dns.DnsContextFactory");
         environment.put(Context.PROVIDER_URL, providerUrl);

@@ -24,7 +24,7 @@ public interface NameService {
      *
      * @throws IOException if there are none or no server responds
      */
-    List<Target> services(String name) throws IOException;
+    List<Target> srvRecords(String name) throws IOException;
 
     /**
      * The addresses of a host.

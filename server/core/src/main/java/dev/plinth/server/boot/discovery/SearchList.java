@@ -13,10 +13,10 @@ import java.util.List;
  * applies these domains to host names, but the JDK does not apply them to lookups of SRV records.
  *
  * @param domains without a final dot
- * @param dots from {@code options ndots:N}: a name with at least this many dots is first tried as
+ * @param ndots from {@code options ndots:N}: a name with at least this many dots is first tried as
  *     it is
  */
-record SearchList(List<String> domains, int dots) {
+record SearchList(List<String> domains, int ndots) {
     private static final int DOTS_MAX = 15;
     private static final int NAME_LENGTH_MAX = 253;
 
@@ -38,7 +38,7 @@ record SearchList(List<String> domains, int dots) {
      */
     static SearchList parse(String settings, String hostName) {
         List<String> domains = List.of();
-        int dots = 1;
+        int ndots = 1;
         for (String line : settings.lines().toList()) {
             List<String> words = List.of(line.strip().split("\\s+"));
             List<String> values = words.subList(1, words.size());
@@ -48,7 +48,7 @@ record SearchList(List<String> domains, int dots) {
                 case "options" -> {
                     for (String option : values) {
                         if (option.matches("ndots:\\d{1,9}")) {
-                            dots = Math.min(DOTS_MAX, Integer.parseInt(option.split(":")[1]));
+                            ndots = Math.min(DOTS_MAX, Integer.parseInt(option.split(":")[1]));
                         }
                     }
                 }
@@ -63,11 +63,11 @@ record SearchList(List<String> domains, int dots) {
                         .map(domain -> domain.replaceFirst("\\.$", ""))
                         .filter(domain -> !domain.isEmpty())
                         .toList(),
-                dots);
+                ndots);
     }
 
     /** The names to ask for, in this order. A name with a final dot is complete. */
-    List<String> complete(String name) {
+    List<String> candidateNames(String name) {
         if (name.endsWith(".")) {
             return List.of(name);
         }
@@ -77,7 +77,7 @@ record SearchList(List<String> domains, int dots) {
                 names.add(name + "." + domain);
             }
         }
-        boolean triesBareNameFirst = name.chars().filter(c -> c == '.').count() >= dots;
+        boolean triesBareNameFirst = name.chars().filter(c -> c == '.').count() >= ndots;
         names.add(triesBareNameFirst ? 0 : names.size(), name);
         return names;
     }

@@ -12,20 +12,19 @@ import java.util.Set;
 /**
  * Finds the initial members through SRV records: first those of {@code
  * _etcd-server-ssl._tcp.DOMAIN} with https, then those of {@code _etcd-server._tcp.DOMAIN} with
- * http. A record that leads to an address which this member advertises stands for this member, and
- * gets this member's name. The others get numbers as names, which start at 0 for each of the two
- * services, as in etcd. A record whose host has no address is ignored, because that member would
- * never appear.
+ * http. If a record resolves to one of this member's advertised addresses, it gets this member's
+ * name. The other records get numbers as names, which start at 0 for each of the two services, as
+ * in etcd. A record whose host has no address is ignored, because that member would never appear.
  */
 public final class SrvCluster {
-    private final NameService names;
+    private final NameService dns;
     private final Log log;
 
     /**
-     * @param names does DNS lookups
+     * @param dns does DNS lookups
      */
-    public SrvCluster(NameService names, Log log) {
-        this.names = names;
+    public SrvCluster(NameService dns, Log log) {
+        this.dns = dns;
         this.log = log;
     }
 
@@ -41,11 +40,11 @@ public final class SrvCluster {
      */
     public String find(String domain, String suffix, String ownName, List<ListenUrl> advertised)
             throws DiscoveryException {
-        Set<String> own = addressesOf(advertised);
+        Set<String> ownAddresses = addressesOf(advertised);
         List<String> found = new ArrayList<>();
         List<String> failures = new ArrayList<>();
-        for (SrvRecords records : SrvRecords.of(names, "etcd-server", suffix, domain)) {
-            found.addAll(founders(records, ownName, own, advertised));
+        for (SrvRecords records : SrvRecords.of(dns, "etcd-server", suffix, domain)) {
+            found.addAll(initialMembers(records, ownName, ownAddresses, advertised));
             if (records.failure() != null) {
                 failures.add(
                         "error querying DNS SRV records for %s %s"
@@ -66,12 +65,16 @@ public final class SrvCluster {
     /**
      * Returns {@code name=url} for each usable record.
      *
-     * @param own the addresses that this member advertises, in the form of {@link #key}
+     * @param ownAddresses the addresses that this member advertises, in the form of {@link
+     *     #addressAndPort}
      */
-    private List<String> founders(
-            SrvRecords records, String ownName, Set<String> own, List<ListenUrl> advertised) {
+    private List<String> initialMembers(
+            SrvRecords records,
+            String ownName,
+            Set<String> ownAddresses,
+            List<ListenUrl> advertised) {
         String scheme = records.scheme();
-        List<String> founders = new ArrayList<>();
+        List<String> members = new ArrayList<>();
         int number = 0;
         for (NameService.Target target : records.targets()) {
             List<InetAddress> addresses = addresses(target);
@@ -80,13 +83,14 @@ public final class SrvCluster {
             }
             boolean isOwn =
                     addresses.stream()
-                            .anyMatch(address -> own.contains(key(address, target.port())));
+                            .anyMatch(address ->
+                                    ownAddresses.contains(addressAndPort(address, target.port())));
             String url = scheme + "://" + target.host() + ":" + target.port();
             if (!isOwn) {
-                founders.add(number + "=" + url);
+                members.add(number + "=" + url);
                 number++;
             } else if (advertised.stream().anyMatch(mine -> mine.scheme().equals(scheme))) {
-                founders.add(ownName + "=" + url);
+                members.add(ownName + "=" + url);
             } else {
                 log.error(
                         "failed to resolve during SRV discovery: scheme mismatch",
@@ -96,12 +100,12 @@ public final class SrvCluster {
                         advertised.getFirst().scheme());
             }
         }
-        return founders;
+        return members;
     }
 
     private List<InetAddress> addresses(NameService.Target target) {
         try {
-            return names.addresses(target.host());
+            return dns.addresses(target.host());
         } catch (IOException e) {
             log.warn(
                     "failed to resolve a host of SRV records",
@@ -113,23 +117,26 @@ public final class SrvCluster {
         }
     }
 
-    /** Resolves the URLs, and returns each address with its port in the form of {@link #key}. */
+    /**
+     * Resolves the URLs, and returns each address with its port in the form of {@link
+     * #addressAndPort}.
+     */
     private Set<String> addressesOf(List<ListenUrl> urls) throws DiscoveryException {
-        Set<String> keys = new HashSet<>();
+        Set<String> addresses = new HashSet<>();
         for (ListenUrl url : urls) {
             try {
-                for (InetAddress address : names.addresses(url.host())) {
-                    keys.add(key(address, url.port()));
+                for (InetAddress address : dns.addresses(url.host())) {
+                    addresses.add(addressAndPort(address, url.port()));
                 }
             } catch (IOException e) {
                 throw new DiscoveryException(
                         "cannot resolve " + url.text() + ": " + e.getMessage(), e);
             }
         }
-        return keys;
+        return addresses;
     }
 
-    private static String key(InetAddress address, int port) {
+    private static String addressAndPort(InetAddress address, int port) {
         return address.getHostAddress() + " " + port;
     }
 }

@@ -29,7 +29,7 @@ record SrvRecords(
 
     private static SrvRecords lookUp(NameService names, String scheme, String name) {
         try {
-            return new SrvRecords(scheme, name, names.services(name), null);
+            return new SrvRecords(scheme, name, names.srvRecords(name), null);
         } catch (IOException e) {
             return new SrvRecords(scheme, name, List.of(), String.valueOf(e.getMessage()));
         }

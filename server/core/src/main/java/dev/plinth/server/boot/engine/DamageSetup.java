@@ -24,7 +24,7 @@ import java.util.function.Consumer;
  * other members'. Every member does this, even without automatic repair.
  */
 public final class DamageSetup {
-    private static final long WATCH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final ServerConfig config;
     private final Disk disk;
@@ -46,50 +46,54 @@ public final class DamageSetup {
      * Creates the tasks that react to damage, and returns a function that adds them to the member's
      * timers. Call this before the member's loops start.
      *
-     * @param startAgain restarts the member, if only a new start can install a leader's snapshot
+     * @param restart restarts the member. It is called if the member cannot install a leader's
+     *     snapshot without a restart
      */
-    public Consumer<Timers> watch(
-            Engine engine, MemberCore core, SuccessorFinder successorFinder, Runnable startAgain)
+    public Consumer<Timers> createTasks(
+            OpenedStorage engine,
+            MemberCore core,
+            SuccessorFinder successorFinder,
+            Runnable restart)
             throws StartException {
         ConsensusMember member = core.consensus().member();
-        PageDamage pages = engine.opener().damage();
+        PageDamage pageDamage = engine.backendOpener().damage();
         DamageMonitor monitor;
         try {
             monitor =
                     new DamageMonitor(
                             core.consensus(),
-                            pages,
+                            pageDamage,
                             engine.store().compactor(),
                             MarkFile.ofStall(disk, dir),
-                            startAgain,
+                            restart,
                             log);
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }
         long electionNanos = TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis());
-        // These two give up the leadership: if this member may have wrong keys, and if a damaged
-        // page keeps it from leading.
+        // Both give up the leadership: the first if this member may have wrong keys, the second if
+        // a damaged page keeps it from leading.
         CorruptionHandover corruptionHandover =
                 new CorruptionHandover(successorFinder, clock, electionNanos, log);
         DamageHandover damageHandover =
                 new DamageHandover(
                         successorFinder,
-                        core.states()::takeDamagedTransfer,
+                        core.snapshotSource()::getAndClearDamageFlag,
                         clock,
                         electionNanos,
                         log);
         metrics.gauge(
                 "plinth_damaged_pages",
                 "Damaged pages that this member has met in its database file since its last clean scrub.",
-                pages::pages);
+                pageDamage::pageCount);
         metrics.gauge(
                 "plinth_damage_stops_writes",
                 "1 if this member takes no writes, because they need a damaged page.",
                 () -> member.damage() == null ? 0 : 1);
         return timers -> {
-            timers.every(WATCH_NANOS, monitor::turn);
-            timers.every(WATCH_NANOS, damageHandover::turn);
-            timers.every(WATCH_NANOS, corruptionHandover::turn);
+            timers.every(CHECK_INTERVAL_NANOS, monitor::turn);
+            timers.every(CHECK_INTERVAL_NANOS, damageHandover::turn);
+            timers.every(CHECK_INTERVAL_NANOS, corruptionHandover::turn);
         };
     }
 }

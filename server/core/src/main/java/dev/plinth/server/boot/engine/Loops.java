@@ -16,8 +16,8 @@ import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.consensus.RaftLoop;
 import dev.plinth.server.replication.consensus.WalWriter;
-import dev.plinth.server.state.storage.CommitTurn;
-import dev.plinth.server.state.storage.CompactionTimer;
+import dev.plinth.server.state.storage.CommitterAgent;
+import dev.plinth.server.state.storage.CompactorAgent;
 import dev.plinth.walio.io.Clock;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
@@ -29,7 +29,7 @@ import java.util.function.IntSupplier;
  * sleeps.
  */
 public final class Loops {
-    private static final long MILLI = 1_000_000L;
+    private static final long NANOS_PER_MILLI = 1_000_000L;
 
     private final Clock clock;
     private final Metrics metrics;
@@ -55,38 +55,40 @@ public final class Loops {
             RaftLoop raft,
             WalWriter wal,
             ApplyLoop apply,
-            CommitTurn committer,
+            CommitterAgent committer,
             Agent compactor,
             Agent watches) {
-        public static Agents of(Engine engine, Consensus consensus, Clock clock, Metrics metrics) {
+        public static Agents of(
+                OpenedStorage engine, Consensus consensus, Clock clock, Metrics metrics) {
             WatchHub hub = engine.store().watchHub();
             return new Agents(
                     consensus.raftLoop(),
                     consensus.walWriter(),
                     consensus.applyLoop(),
-                    new CommitTurn(engine.backend(), clock, consensus.timeline(), metrics),
-                    new CompactionTimer(
+                    new CommitterAgent(engine.backend(), clock, consensus.timeline(), metrics),
+                    new CompactorAgent(
                             engine.store(), clock, consensus.timeline().compaction(), metrics),
                     new AgentAdapter(
                             "watch-syncer",
                             hub::doWork,
                             clock,
                             /* idleNanos= */ () ->
-                                    (hub.slowWatcherCount() > 0 ? 100 : 300_000) * MILLI));
+                                    (hub.slowWatcherCount() > 0 ? 100 : 300_000)
+                                            * NANOS_PER_MILLI));
         }
     }
 
     /**
      * Starts the loops, and adds them to the parts that stop with the member.
      *
-     * @param sockets the event loops, which run short turns of the raft loop and the apply loop
-     *     when they bring them work
+     * @param eventLoops Netty's event loops. When one of them has work for the raft loop or the
+     *     apply loop, it may run a short turn of that agent itself
      */
     public void start(
-            Engine engine,
+            OpenedStorage engine,
             Consensus consensus,
             PeerTransport transport,
-            Iterable<EventExecutor> sockets) {
+            Iterable<EventExecutor> eventLoops) {
         // Parts stop in the reverse order, so this runs when all loops have ended.
         parts.onClose(
                 "last checkpoint",
@@ -95,22 +97,22 @@ public final class Loops {
                         return;
                     }
                     engine.store().compactor().saveIndexForStart();
-                    // forceCommit makes the database durable. That may cause a snapshot, which must
-                    // be noted in the log. The log writer's thread has ended, so this thread runs
-                    // its turn.
+                    // forceCommit makes the database durable. That may trigger a raft snapshot,
+                    // whose mark must be written to the write-ahead log. The log writer's thread
+                    // has ended, so this thread calls the log writer's doWork().
                     if (engine.backend().get().damage() == null) {
                         engine.backend().get().forceCommit();
                     }
                     consensus.walWriter().doWork();
                 });
         Agents agents = Agents.of(engine, consensus, clock, metrics);
-        Driver committer = runner.drive(agents.committer(), Work.COMMIT);
-        Driver compactor = runner.drive(agents.compactor(), Work.COMMIT);
-        Driver watches = runner.drive(agents.watches(), Work.UPKEEP);
+        Driver committer = runner.newDriver(agents.committer(), Work.COMMIT);
+        Driver compactor = runner.newDriver(agents.compactor(), Work.COMMIT);
+        Driver watches = runner.newDriver(agents.watches(), Work.UPKEEP);
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
-        // These three also let the threads that bring them work run their turns.
+        // A thread that has work for one of these three agents may run the agent's turn itself.
         CallerRunsAgent apply = new CallerRunsAgent(agents.apply());
         CallerRunsAgent wal = new CallerRunsAgent(agents.wal());
         CallerRunsAgent raft = new CallerRunsAgent(agents.raft());
@@ -119,9 +121,9 @@ public final class Loops {
         Driver raftDriver = drive(raft, Work.RAFT);
         consensus.connect(
                 transport,
-                inlineWaker(raft, agents.raft()::doWorkInline, sockets),
+                inlineWaker(raft, agents.raft()::doWorkInline, eventLoops),
                 wal,
-                inlineWaker(apply, agents.apply()::doWorkInline, sockets));
+                inlineWaker(apply, agents.apply()::doWorkInline, eventLoops));
         parts.onClose("apply turns of other threads", apply::stop);
         // They stop in the reverse order: first raft, which gives work to the others.
         for (Driver loop : List.of(committer, compactor, watches, applyDriver, walDriver)) {
@@ -134,26 +136,26 @@ public final class Loops {
     }
 
     /** Starts another agent, and returns a task that wakes it. The agent stops with the member. */
-    public Runnable startOne(Agent agent) {
-        Driver driver = runner.drive(agent, Work.UPKEEP);
+    public Runnable startAgent(Agent agent) {
+        Driver driver = runner.newDriver(agent, Work.UPKEEP);
         driver.start();
         parts.onClose(agent.name(), driver);
         return driver::wake;
     }
 
     private Driver drive(CallerRunsAgent agent, Work work) {
-        Driver driver = runner.drive(agent, work);
+        Driver driver = runner.newDriver(agent, work);
         agent.wakeWith(driver::wake);
         return driver;
     }
 
     private AgentWaker inlineWaker(
-            CallerRunsAgent agent, IntSupplier shortTurn, Iterable<EventExecutor> sockets) {
+            CallerRunsAgent agent, IntSupplier shortTurn, Iterable<EventExecutor> eventLoops) {
         return new InlineWaker(
                 agent,
                 () -> runner.hasFailed() ? 0 : shortTurn.getAsInt(),
                 runner::agentFailed,
-                sockets,
+                eventLoops,
                 runner.socketTasksMax());
     }
 }

@@ -8,10 +8,10 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 
 /**
- * What most parts of a member get at their creation.
+ * The dependencies that most components of a member get at their creation.
  *
- * @param disk reads and writes their files
- * @param metrics where parts register their metrics
+ * @param disk reads and writes the member's files
+ * @param metrics where components register their metrics
  */
 public record MemberContext(
         ServerConfig config, DataDir dir, Disk disk, Clock clock, Metrics metrics, Log log) {}

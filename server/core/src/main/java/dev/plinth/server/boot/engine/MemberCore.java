@@ -28,18 +28,18 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.TieredStorage;
-import dev.plinth.server.replication.hashes.SuspectSnapshots;
+import dev.plinth.server.replication.hashes.SuspectSnapshotGuard;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.server.state.apply.BackendQuota;
-import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.auth.SimpleTokens;
 import dev.plinth.server.state.cluster.ClusterVersionMetric;
 import dev.plinth.server.state.cluster.MemberVersion;
-import dev.plinth.server.state.snapshot.PinnedStates;
+import dev.plinth.server.state.snapshot.DatabaseSnapshotSource;
 import dev.plinth.server.state.snapshot.ReceivedSnapshots;
 import dev.plinth.server.state.snapshot.SnapshotInstaller;
 import dev.plinth.server.state.storage.BackendSlot;
@@ -69,8 +69,9 @@ import java.util.random.RandomGenerator;
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
  * @param recorder counts and times the applied entries and the reads
- * @param received databases received from leaders
- * @param states provides snapshots for members that miss entries which the log no longer has
+ * @param receivedSnapshots databases received from leaders
+ * @param snapshotSource provides snapshots for members that miss entries which the log no longer
+ *     has
  */
 public record MemberCore(
         StorePolicy policy,
@@ -79,26 +80,26 @@ public record MemberCore(
         AuthStore auth,
         BackendQuota quota,
         ApplyRecorder recorder,
-        ReceivedSnapshots received,
-        PinnedStates states) {
-    private static final long MILLI = 1_000_000L;
+        ReceivedSnapshots receivedSnapshots,
+        DatabaseSnapshotSource snapshotSource) {
+    private static final long NANOS_PER_MILLI = 1_000_000L;
 
     /**
      * Connects the parts of an opened member. Nothing runs yet.
      *
      * @param random source of randomness, also for tokens
      * @param transfers runs tasks that may wait for the disk for a long time
-     * @param removal runs when this member was removed from the cluster
+     * @param onRemoved runs when this member was removed from the cluster
      */
     public static MemberCore wire(
             MemberContext context,
             StorePolicy policy,
-            Engine engine,
+            OpenedStorage engine,
             long heapBytes,
             RandomGenerator random,
             Passwords passwords,
             Executor transfers,
-            Runnable removal)
+            Runnable onRemoved)
             throws StartException {
         DataDir dir = context.dir();
         ServerConfig config = context.config();
@@ -109,24 +110,24 @@ public record MemberCore(
                 new BackendQuota(config.storage().quotaBytes(), () -> backend.get().sizeBytes());
         StorageVersionMonitor storageVersion =
                 new StorageVersionMonitor(backend, engine.membership(), config.compat(), log);
-        AuthStore auth = authStore(engine, context, policy, random, passwords);
+        AuthStore auth = newAuthStore(engine, context, policy, random, passwords);
         ReceivedSnapshots received =
                 new ReceivedSnapshots(
                         context.disk(), dir.snap(), log, context.metrics(), context.clock());
-        StoreQuotas quotas = engine.opener().quotas();
-        received.limitBy(quotas::disk);
+        StoreQuotas quotas = engine.backendOpener().quotas();
+        received.setDiskQuota(quotas::disk);
         ApplyRecorder recorder =
                 new ApplyRecorder(
                         context.metrics(), clock, config.requests().warningApplyNanos(), log);
-        V2Data v2 = new V2Data(config.storage().v2Deprecation(), log);
+        V2DataGuard v2Guard = new V2DataGuard(config.storage().v2Deprecation(), log);
         SnapshotInstaller installer =
-                checkedAndCounted(
+                withV2CheckAndGauge(
                         new StateReplacement(
                                 backend,
-                                engine.opener(),
+                                engine.backendOpener(),
                                 received,
                                 dir.database(),
-                                new StateReplacement.Readers(
+                                new StateReplacement.Dependents(
                                         engine.lessor(),
                                         engine.store(),
                                         engine.alarms(),
@@ -135,17 +136,17 @@ public record MemberCore(
                                         storageVersion),
                                 transfers,
                                 log),
-                        v2,
+                        v2Guard,
                         context.metrics());
         Consensus.Parts parts =
                 new Consensus.Parts(
                         engine.membership(),
                         backend.get(),
-                        engine.found().log(),
+                        engine.openedLog().log(),
                         new SnapFiles(
                                 context.disk(),
                                 dir.snap(),
-                                WalFiles.form(engine.version().current()),
+                                WalFiles.wireForm(engine.version().current()),
                                 clock,
                                 context.metrics()),
                         installer,
@@ -156,15 +157,15 @@ public record MemberCore(
                         storageVersion,
                         new ClusterVersionMetric(context.metrics(), engine.membership()),
                         context,
-                        removal);
+                        onRemoved);
         LongSupplier logBytesMax = () -> quotas.disk().logBytesMax(quota.limitBytes());
         // An elastic log, which keyspaces use, sizes its files by the load and so needs a limit.
-        if (engine.opener().options().wal().isElastic()
-                && engine.found().log() instanceof WalEntryLog files) {
+        if (engine.backendOpener().options().wal().isElastic()
+                && engine.openedLog().log() instanceof WalEntryLog files) {
             files.wal().limitTo(logBytesMax);
         }
         Consensus consensus =
-                consensus(
+                newConsensus(
                         engine,
                         context,
                         policy,
@@ -175,20 +176,20 @@ public record MemberCore(
                         random);
         if (config.raft().catchesUpFromDisk()) {
             consensus.catchUpFrom(
-                    new TieredStorage.Files(
+                    new TieredStorage.LogFiles(
                             index -> new LogCursor(context.disk(), dir.wal(), index), transfers));
         }
         // Since 3.6, etcd shows the root role with permission for everything.
         MemberVersion version = engine.version();
-        BooleanSupplier isRootRightShown = () -> version.current() != CompatVersion.V3_5;
+        BooleanSupplier showsRootPermission = () -> version.current() != CompatVersion.V3_5;
         Applier applier =
                 new Applier(
                         new Applier.State(
                                 engine.store(),
                                 engine.alarms(),
-                                new AuthApplier(auth, isRootRightShown),
+                                new AuthApplier(auth, showsRootPermission),
                                 engine.membership(),
-                                v2,
+                                v2Guard,
                                 () -> backend.get().consistentIndex()),
                         quota,
                         consensus.waiters(),
@@ -198,29 +199,32 @@ public record MemberCore(
         applier.showLeasesIf(consensus.member()::showsLeasesOfKeys);
         // This counter is exported only while the member runs as etcd 3.5.
         context.metrics()
-                .formerCounter(
+                .legacyCounter(
                         "etcd_debugging_mvcc_range_total",
                         "Total number of ranges seen by this member.",
                         () -> version.current() == CompatVersion.V3_5,
                         recorder.operations()::ranges);
         consensus.applyWith(applier::apply);
-        // Decides whether a snapshot may be sent while the alarm CORRUPT doubts this member's keys.
-        SuspectSnapshots guard =
-                new SuspectSnapshots(
+        // Decides whether a snapshot may be sent while a CORRUPT alarm says that this member's keys
+        // may be wrong.
+        SuspectSnapshotGuard guard =
+                new SuspectSnapshotGuard(
                         consensus.member(),
                         engine.alarms(),
                         config,
                         policy.publishesNames(),
                         clock,
                         log);
-        PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt, guard);
-        return new MemberCore(policy, consensus, applier, auth, quota, recorder, received, states);
+        DatabaseSnapshotSource snapshotSource =
+                new DatabaseSnapshotSource(backend, consensus.applyLoop()::viewAt, guard);
+        return new MemberCore(
+                policy, consensus, applier, auth, quota, recorder, received, snapshotSource);
     }
 
     /** Collects what the services for clients need. */
-    public ServiceContext services(
+    public ServiceContext newServiceContext(
             MemberContext context,
-            Engine engine,
+            OpenedStorage engine,
             ClusterActions cluster,
             CallThreads threads,
             Passwords passwords,
@@ -229,32 +233,33 @@ public record MemberCore(
         ServerConfig.Requests requests = config.requests();
         Clock clock = context.clock();
         MemoryPlan plan = MemoryPlan.ofProcess();
-        StoreQuotas quotas = engine.opener().quotas();
+        StoreQuotas quotas = engine.backendOpener().quotas();
         MemoryBudget memory =
                 new MemoryBudget(
                         requests.memoryBytesMax().orElse(plan.budgetBytes()),
                         plan,
                         engine.lessor()::heapBytes,
                         quotas);
-        StoreMemory stored =
+        StoreMemory storeMemory =
                 memory.isBounded()
-                        ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, quotas)
+                        ? StoreMemory.of(
+                                engine.store(), plan, MemberCore::systemMemoryBytes, quotas)
                         : StoreMemory.unbounded(engine.store(), quotas);
         // These limits are shared by all stores of the process. Only a store whose policy limits
         // these kinds of memory uses them.
-        quotas.of(StoreQuotas.Kind.SETTINGS).withTotal(plan::tenantSettingBytes);
-        quotas.of(StoreQuotas.Kind.TOKENS).withTotal(plan::tenantTokenBytes);
-        quotas.of(StoreQuotas.Kind.CALLS).withTotal(plan::tenantCallBytes);
+        quotas.of(StoreQuotas.Kind.SETTINGS).setTotalSource(plan::tenantSettingBytes);
+        quotas.of(StoreQuotas.Kind.TOKENS).setTotalSource(plan::tenantTokenBytes);
+        quotas.of(StoreQuotas.Kind.CALLS).setTotalSource(plan::tenantCallBytes);
         ServiceLimits limits =
                 new ServiceLimits(
                         (int) requests.requestBytesMax(),
                         (int) Math.min(requests.txnOpsMax(), Integer.MAX_VALUE),
                         requests.watchProgressNanos(),
-                        config.raft().electionMillis() * MILLI,
+                        config.raft().electionMillis() * NANOS_PER_MILLI,
                         config.raft().requestTimeoutNanos());
         new MemoryMetrics(context.metrics())
-                .register(memory, stored, consensus::droppedForwardedWrites);
-        memory.countSecondsOn(threads.timer());
+                .register(memory, storeMemory, consensus::droppedForwardedWrites);
+        memory.setTimer(threads.timer());
         return new ServiceContext(
                 new MemberState(
                         consensus.member(),
@@ -263,7 +268,7 @@ public record MemberCore(
                         engine.alarms(),
                         auth,
                         quota,
-                        stored,
+                        storeMemory,
                         policy.newClientPolicy(engine, auth, memory, limits),
                         config.steward().isReplica(),
                         new OtherStores()),
@@ -287,7 +292,7 @@ public record MemberCore(
     }
 
     /** The memory of the machine, or the limit of this process's cgroup. */
-    public static long memoryBytes() {
+    public static long systemMemoryBytes() {
         // The launcher sets this if it knows of a limit that the JVM does not see.
         Long mebibytes = Long.getLong("plinth.memory.mib");
         if (mebibytes != null) {
@@ -301,8 +306,8 @@ public record MemberCore(
      * Wraps the installer, so that it first checks a snapshot for data of the v2 API, and sets a
      * gauge while it runs.
      */
-    private static SnapshotInstaller checkedAndCounted(
-            SnapshotInstaller installer, V2Data v2, Metrics metrics) {
+    private static SnapshotInstaller withV2CheckAndGauge(
+            SnapshotInstaller installer, V2DataGuard v2Guard, Metrics metrics) {
         Gauge running =
                 metrics.gauge(
                         "etcd_server_snapshot_apply_in_progress_total",
@@ -310,7 +315,7 @@ public record MemberCore(
         return snapshot -> {
             Bytes v2Store = snapshot.data();
             if (v2Store != null) {
-                v2.checkSnapshot(v2Store.toArray(), "the leader's snapshot");
+                v2Guard.checkSnapshot(v2Store.toArray(), "the leader's snapshot");
             }
             running.set(1);
             try {
@@ -321,8 +326,8 @@ public record MemberCore(
         };
     }
 
-    private static AuthStore authStore(
-            Engine engine,
+    private static AuthStore newAuthStore(
+            OpenedStorage engine,
             MemberContext context,
             StorePolicy policy,
             RandomGenerator random,
@@ -330,11 +335,11 @@ public record MemberCore(
             throws StartException {
         ServerConfig config = context.config();
         Clock clock = context.clock();
-        long ttlNanos = config.auth().tokenNanos();
+        long ttlNanos = config.auth().tokenTtlNanos();
         return new AuthStore(
                 engine.backend().get(),
-                TokenKinds.make(
-                        config.auth().tokens(),
+                TokenIssuers.newIssuer(
+                        config.auth().tokenSpec(),
                         policy,
                         () -> new SimpleTokens(ttlNanos, clock, random),
                         clock,
@@ -342,8 +347,8 @@ public record MemberCore(
                 passwords);
     }
 
-    private static Consensus consensus(
-            Engine engine,
+    private static Consensus newConsensus(
+            OpenedStorage engine,
             MemberContext context,
             StorePolicy policy,
             Consensus.Parts parts,
@@ -354,67 +359,70 @@ public record MemberCore(
             throws StartException {
         ServerConfig config = context.config();
         ServerConfig.Raft raft = config.raft();
-        OpenedLog found = engine.found();
-        StoreQuotas quotas = engine.opener().quotas();
-        MemoryQuota logBytes = quotas.of(StoreQuotas.Kind.LOG).withTotal(plan::logBytes);
+        OpenedLog openedLog = engine.openedLog();
+        StoreQuotas quotas = engine.backendOpener().quotas();
+        MemoryQuota logQuota = quotas.of(StoreQuotas.Kind.LOG).setTotalSource(plan::logBytes);
         try {
             return new Consensus(
                     new Consensus.Settings(
-                            raft.tickMillis() * MILLI,
+                            raft.tickMillis() * NANOS_PER_MILLI,
                             raft.electionTicks(),
                             raft.isPreVote(),
                             raft.isOneRoundTrip(),
-                            WalFiles.form(engine.version().current()),
+                            WalFiles.wireForm(engine.version().current()),
                             raft.requestTimeoutNanos(),
                             engine.version(),
                             policy.mayBlockRaftLoop(),
-                            quotas.of(StoreQuotas.Kind.FORWARDED).withTotal(plan::proposalBytes),
-                            logBytes,
+                            quotas.of(StoreQuotas.Kind.FORWARDED)
+                                    .setTotalSource(plan::proposalBytes),
+                            logQuota,
                             new LogTruncator.Settings(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),
                                     raft.catchUpEntries(),
-                                    catchUpBytes(raft, logBytes),
-                                    spareBytes(raft, logBytes, engine),
+                                    catchUpBytes(raft, logQuota),
+                                    spareBytes(raft, logQuota, engine),
                                     fileBytesMax,
-                                    /* isExact= */ raft.snapshotCount()
-                                            <= engine.opener().options().exactSnapshotCountMax())),
-                    new Consensus.Recovered(
-                            found.snapshotIndex(),
-                            found.snapshotTerm(),
-                            found.state(),
-                            found.entries(),
-                            engine.peers()),
+                                    /* forcesCheckpoints= */ raft.snapshotCount()
+                                            <= engine.backendOpener()
+                                                    .options()
+                                                    .forceCheckpointSnapshotCountMax())),
+                    new Consensus.RecoveredLog(
+                            openedLog.snapshotIndex(),
+                            openedLog.snapshotTerm(),
+                            openedLog.state(),
+                            openedLog.entries(),
+                            engine.initialPeers()),
                     parts,
                     hooks,
-                    new Consensus.Surroundings(context.clock(), random, context.log()));
+                    new Consensus.Environment(context.clock(), random, context.log()));
         } catch (RaftException e) {
             throw new StartException("raft: " + e.getMessage(), e);
         }
     }
 
     /** How many bytes of entries may stay in memory for followers that are behind. */
-    private static LongSupplier catchUpBytes(ServerConfig.Raft raft, MemoryQuota log) {
+    private static LongSupplier catchUpBytes(ServerConfig.Raft raft, MemoryQuota logQuota) {
         long fixed = raft.catchUpBytes();
         if (fixed <= 0) {
             // No size is configured.
-            return log::limitBytes;
+            return logQuota::limitBytes;
         }
-        return () -> log.isShared() ? Math.min(fixed, log.limitBytes()) : fixed;
+        return () -> logQuota.isShared() ? Math.min(fixed, logQuota.limitBytes()) : fixed;
     }
 
     /** How many bytes of entries stay in memory although no follower is known to lack them. */
-    private static LongSupplier spareBytes(ServerConfig.Raft raft, MemoryQuota log, Engine engine) {
-        LongSupplier most = catchUpBytes(raft, log);
-        if (engine.opener().options().wal().isElastic()
-                && engine.found().log() instanceof WalEntryLog files) {
+    private static LongSupplier spareBytes(
+            ServerConfig.Raft raft, MemoryQuota logQuota, OpenedStorage engine) {
+        LongSupplier catchUpLimit = catchUpBytes(raft, logQuota);
+        if (engine.backendOpener().options().wal().isElastic()
+                && engine.openedLog().log() instanceof WalEntryLog files) {
             // The size of an elastic log's segments follows the load. With half a segment as the
-            // limit,
-            // each segment gets a snapshot, after which its file can be released.
-            return () -> Math.min(most.getAsLong(), files.wal().segmentBytes() / 2);
+            // limit, each segment gets a snapshot, after which its file can be released.
+            return () -> Math.min(catchUpLimit.getAsLong(), files.wal().segmentBytes() / 2);
         }
         return raft.catchUpBytes() > 0
-                ? most
-                : () -> Math.min(most.getAsLong(), LogTruncator.SPARE_BYTES);
+                ? catchUpLimit
+                : () -> Math.min(catchUpLimit.getAsLong(), LogTruncator.SPARE_BYTES);
     }
 }

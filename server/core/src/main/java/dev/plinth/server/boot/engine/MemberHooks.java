@@ -16,32 +16,32 @@ import dev.plinth.walio.io.Clock;
 final class MemberHooks implements Consensus.Hooks {
     private final Lessor lessor;
     private final MemberVersion version;
-    private final FormerVersion formerVersion;
-    private final StorageVersionMonitor storageVersion;
-    private final ClusterVersionMetric clusterVersion;
+    private final FormerVersion downgradeRecord;
+    private final StorageVersionMonitor storageVersionMonitor;
+    private final ClusterVersionMetric clusterVersionMetric;
     private final Counter leaderChanges;
     private final Counter lateHeartbeats;
     private final Clock clock;
     private final Log log;
-    private final Runnable removal;
+    private final Runnable onRemoved;
 
     /**
      * Creates the hooks of a member.
      *
-     * @param removal runs when this member was removed from the cluster
+     * @param onRemoved runs when this member was removed from the cluster
      */
     MemberHooks(
-            Engine engine,
-            StorageVersionMonitor storageVersion,
-            ClusterVersionMetric clusterVersion,
+            OpenedStorage engine,
+            StorageVersionMonitor storageVersionMonitor,
+            ClusterVersionMetric clusterVersionMetric,
             MemberContext context,
-            Runnable removal) {
+            Runnable onRemoved) {
         Metrics metrics = context.metrics();
-        this.clusterVersion = clusterVersion;
+        this.clusterVersionMetric = clusterVersionMetric;
         this.lessor = engine.lessor();
         this.version = engine.version();
-        this.formerVersion = new FormerVersion(context.disk(), context.dir(), context.log());
-        this.storageVersion = storageVersion;
+        this.downgradeRecord = new FormerVersion(context.disk(), context.dir(), context.log());
+        this.storageVersionMonitor = storageVersionMonitor;
         this.leaderChanges =
                 metrics.counter(
                         "etcd_server_leader_changes_seen_total",
@@ -53,7 +53,7 @@ final class MemberHooks implements Consensus.Hooks {
                                 + " slow disk).");
         this.clock = context.clock();
         this.log = context.log();
-        this.removal = removal;
+        this.onRemoved = onRemoved;
     }
 
     @Override
@@ -80,14 +80,14 @@ final class MemberHooks implements Consensus.Hooks {
     public void batchApplied() {
         // The entries may have changed the cluster version. Update what depends on it: the record
         // of a downgrade, the database's storage version, and the metric.
-        formerVersion.follow(version);
-        storageVersion.follow();
-        clusterVersion.follow();
+        downgradeRecord.recordIfDowngrading(version);
+        storageVersionMonitor.updateIfChanged();
+        clusterVersionMetric.update();
     }
 
     @Override
     public void removedFromCluster() {
-        removal.run();
+        onRemoved.run();
     }
 
     @Override

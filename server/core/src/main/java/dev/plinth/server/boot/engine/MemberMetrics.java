@@ -30,7 +30,7 @@ import java.util.function.DoubleSupplier;
  * public method adds those of one part.
  */
 public final class MemberMetrics {
-    private static final double NANOS = 1e9;
+    private static final double NANOS_PER_SECOND = 1e9;
 
     /**
      * A query that counts all keys: from the smallest possible one, a zero byte, and without an
@@ -55,7 +55,7 @@ public final class MemberMetrics {
     }
 
     /** Adds the metrics of the raft log, in memory and on disk. */
-    public void log(EntryLog entryLog, DoubleSupplier memoryBytes) {
+    public void registerLog(EntryLog entryLog, DoubleSupplier memoryBytes) {
         metrics.gauge(
                 "plinth_raft_log_memory_bytes",
                 "Bytes of log entries in memory for slow followers.",
@@ -67,11 +67,11 @@ public final class MemberMetrics {
         metrics.gauge(
                 "plinth_wal_sync_running_seconds",
                 "Duration of the running sync of the log so far; 0 if there is none.",
-                () -> wal.commitRunningNanos() / NANOS);
+                () -> wal.commitRunningNanos() / NANOS_PER_SECOND);
         metrics.gauge(
                 "plinth_wal_out_of_space",
                 "1 if there is no disk space for the next log segment.",
-                () -> flag(wal.isOutOfSpace()));
+                () -> oneIf(wal.isOutOfSpace()));
         metrics.gauge(
                 "plinth_wal_segments",
                 "Log segments that a restart needs.",
@@ -84,20 +84,20 @@ public final class MemberMetrics {
     }
 
     /** Adds the free space of the disks with the database and the log. */
-    public void disks(Path data, Path wal) {
+    public void registerDisks(Path data, Path wal) {
         metrics.gauges(
                 "plinth_disk_free_bytes",
                 "Bytes that the member can still write to the disk of its database or its log.",
                 "folder",
-                () -> new TreeMap<>(Map.of("data", free(data), "wal", free(wal))));
+                () -> new TreeMap<>(Map.of("data", freeBytes(data), "wal", freeBytes(wal))));
     }
 
-    private static double free(Path folder) {
+    private static double freeBytes(Path folder) {
         return (double) folder.toFile().getUsableSpace();
     }
 
     /** Adds the metrics of the database, its keys, its watchers and its quotas. */
-    public void database(BackendSlot backend, KeyValueStore store, BackendQuota quota) {
+    public void registerDatabase(BackendSlot backend, KeyValueStore store, BackendQuota quota) {
         new NamespaceMetrics(metrics).register(store.quotas());
         metrics.gauge(
                 "etcd_mvcc_db_total_size_in_bytes",
@@ -111,7 +111,8 @@ public final class MemberMetrics {
                 "etcd_mvcc_db_open_read_transactions",
                 "The number of currently open read transactions",
                 () -> backend.get().openReadTransactions());
-        metrics.gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () -> keys(store));
+        metrics.gauge(
+                "etcd_debugging_mvcc_keys_total", "Total number of keys.", () -> countKeys(store));
         metrics.gauge(
                 "etcd_debugging_mvcc_pending_events_total",
                 "Always 0: watchers hold positions in the history, no events wait to be sent.",
@@ -146,14 +147,14 @@ public final class MemberMetrics {
                 () -> backend.get().bufferedBytes());
     }
 
-    private static double keys(KeyValueStore store) {
+    private static double countKeys(KeyValueStore store) {
         try (ReadView view = store.read()) {
             return view.range(EVERY_KEY).count();
         }
     }
 
     /** Adds the metrics of proposals, read indexes and replication. */
-    public void consensus(Consensus consensus) {
+    public void registerConsensus(Consensus consensus) {
         metrics.gauge(
                 "etcd_server_proposals_pending",
                 "The current number of pending proposals to commit.",
@@ -171,7 +172,7 @@ public final class MemberMetrics {
                 "plinth_raft_one_round_trip",
                 "1 for the present state of the shortcuts between members: in_use, or why not.",
                 "state",
-                () -> states(consensus.raftLoop().shortcuts()));
+                () -> shortcutStates(consensus.raftLoop().shortcuts()));
         metrics.gauges(
                 "plinth_raft_member_match_index",
                 "On the leader: index up to which each member's log matches its own.",
@@ -183,7 +184,7 @@ public final class MemberMetrics {
      * Maps the present state to 1, and all others to 0. The shortcuts let followers commit entries
      * and confirm reads in one round trip.
      */
-    private static Map<String, Double> states(ShortcutStatus present) {
+    private static Map<String, Double> shortcutStates(ShortcutStatus present) {
         Map<String, Double> states = new LinkedHashMap<>();
         for (ShortcutStatus state : ShortcutStatus.values()) {
             states.put(state.name().toLowerCase(Locale.ROOT), state == present ? 1.0 : 0.0);
@@ -198,19 +199,19 @@ public final class MemberMetrics {
     }
 
     /** Adds the member's role, raft indexes, version and ID. */
-    public void member(LocalMember member, BooleanSupplier isLeader) {
+    public void registerMember(LocalMember member, BooleanSupplier isLeader) {
         metrics.gauge(
                 "etcd_server_has_leader",
                 "Whether or not a leader exists. 1 is existence, 0 is not.",
-                () -> flag(member.leaderId() != 0));
+                () -> oneIf(member.leaderId() != 0));
         metrics.gauge(
                 "etcd_server_is_leader",
                 "Whether or not this member is a leader. 1 if is, 0 otherwise.",
-                () -> flag(isLeader.getAsBoolean()));
+                () -> oneIf(isLeader.getAsBoolean()));
         metrics.gauge(
                 "etcd_server_is_learner",
                 "Whether or not this member is a learner. 1 if is, 0 otherwise.",
-                () -> flag(member.isLearner()));
+                () -> oneIf(member.isLearner()));
         metrics.gauge(
                 "etcd_server_proposals_committed_total",
                 "The total number of consensus proposals committed.",
@@ -232,12 +233,12 @@ public final class MemberMetrics {
                 MemberIds.text(member.memberId()));
     }
 
-    private static double flag(boolean value) {
+    private static double oneIf(boolean value) {
         return value ? 1 : 0;
     }
 
     /** Adds a gauge for each reason for which the store may refuse valid calls. */
-    public void obstacles(MemberState state) {
+    public void registerRefusalGauges(MemberState state) {
         metrics.gauges(
                 "plinth_server_refusing",
                 "1 for each state in which this store refuses valid calls on this member, otherwise 0.",
@@ -246,17 +247,17 @@ public final class MemberMetrics {
                     List<Obstacle> present = Obstacle.of(state);
                     Map<String, Double> values = new LinkedHashMap<>();
                     for (Obstacle each : Obstacle.values()) {
-                        values.put(each.label(), flag(present.contains(each)));
+                        values.put(each.label(), oneIf(present.contains(each)));
                     }
                     return values;
                 });
     }
 
     /** Adds a gauge for whether this member is a replica: a learner that serves all calls. */
-    public void replica(BooleanSupplier isReplica) {
+    public void registerReplica(BooleanSupplier isReplica) {
         metrics.gauge(
                 "plinth_server_is_replica",
                 "1 if this member is a learner that serves all calls, otherwise 0.",
-                () -> flag(isReplica.getAsBoolean()));
+                () -> oneIf(isReplica.getAsBoolean()));
     }
 }

@@ -11,15 +11,15 @@ import java.util.function.Supplier;
  *
  * @param passwords for bcrypt and signatures; rejects tasks if too many are waiting
  * @param transfers runs tasks that may wait for the disk or a peer for a long time
- * @param calls supplies the pools for clients' calls. It is called once, just before the loops
- *     start, so that the pools stop after the loops, which pass tasks to them
+ * @param calls creates the pools for clients' calls. It is called once, just before the loops
+ *     start. Parts stop in reverse order, so the pools outlive the loops that pass tasks to them
  * @param agents runs the member's loops, such as the raft loop and the apply loop
- * @param sockets the event loops, which may run the raft loop's work themselves when they have
- *     queued some
+ * @param eventLoops Netty's event loops. One that has queued work for the raft loop may run that
+ *     work itself
  */
 public record MemberThreads(
         Executor passwords,
         Executor transfers,
         Supplier<CallThreads> calls,
         AgentRunner agents,
-        Iterable<EventExecutor> sockets) {}
+        Iterable<EventExecutor> eventLoops) {}

@@ -49,13 +49,13 @@ public interface StorePolicy {
      * Returns the log for warnings about the flags of the process. A keyspace overrides this, so
      * that it does not repeat the main store's warnings.
      */
-    default Log flagWarnings(Log log) {
+    default Log flagWarningLog(Log log) {
         return log;
     }
 
     /** Creates the limits for the store's clients. This is called once. */
     default ClientPolicy newClientPolicy(
-            Engine engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
+            OpenedStorage engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
         return ClientPolicy.UNLIMITED;
     }
 }

@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  */
 public interface ClientPorts {
     /** The services of the main store; null until shortly before its ports accept connections. */
-    @Nullable StoreServices main();
+    @Nullable StoreServices mainServices();
 
-    /** Completes when {@link #main} is no longer null, which may never happen. */
-    CompletionStage<?> mainServed();
+    /** Completes when {@link #mainServices} is no longer null, which may never happen. */
+    CompletionStage<?> mainServicesReady();
 
     /**
      * Builds the services of another store, without the HTTP paths that concern the whole process.
@@ -40,17 +40,18 @@ public interface ClientPorts {
 
     /**
      * Accepts connections on the member's client ports before the main store is served. Call {@link
-     * #routeWith} first, with a router that expects {@link #main} to be null. This blocks briefly.
+     * #routeWith} first, with a router that expects {@link #mainServices} to be null. This blocks
+     * briefly.
      */
     void listenEarly(MemoryBudget memory);
 
     /** From now on, assigns only a few clients to the event loop that serves the other members. */
-    void sparePeerLoop();
+    void limitClientsOnPeerLoop();
 
     /**
      * Sets a filter that gets each further request to the metrics ports before the usual handler.
      */
-    void screenMetricsWith(MetricsHttp.Screen screen);
+    void setMetricsFilter(MetricsHttp.Interceptor filter);
 
     /**
      * Opens one more port for gRPC and HTTP, with the member's TLS if the URL asks for TLS. This
@@ -59,7 +60,7 @@ public interface ClientPorts {
     AutoCloseable listen(ListenUrl url, Router router, MemoryBudget memory) throws IOException;
 
     /** Why the member's configuration rules out one more port with this number; otherwise null. */
-    @Nullable String portObstacle(int port);
+    @Nullable String whyPortUnavailable(int port);
 
     /** How many connections all client ports may have together. */
     int connectionsMax();

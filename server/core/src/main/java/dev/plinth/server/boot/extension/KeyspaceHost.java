@@ -1,17 +1,16 @@
 package dev.plinth.server.boot.extension;
 
 /**
- * The additional methods that an extension can use in a replica of a keyspace, which is the
- * keyspace's part on one member. {@link RunningMember} has the methods that the main store offers
- * too.
+ * The operations that only a keyspace's replica (its part on one member) offers to an extension.
+ * Those that all stores offer are in {@link RunningMember}.
  */
 public interface KeyspaceHost {
     /** The name of the keyspace. */
     String name();
 
     /**
-     * Adds a short task to the replica's own timers, which run it only twice a minute while the
-     * keyspace is idle. Call this only from {@link MemberExtension#start}.
+     * Runs a short task periodically on the replica's timers. While the keyspace is idle, the task
+     * runs only twice a minute. Call this only from {@link MemberExtension#start}.
      */
     void every(long intervalNanos, Runnable task);
 

@@ -15,7 +15,7 @@ public interface MemberExtension {
     /**
      * Called before any file is opened. This may block for as long as it takes.
      *
-     * @return what the member starts as; null leaves that to its files and flags
+     * @return how the member is to start; null lets its files and flags decide
      */
     default @Nullable StartPlan plan(StartingMember member) throws StartException {
         return null;
@@ -62,8 +62,11 @@ public interface MemberExtension {
     /** Called when the cluster knows the member, which now begins to serve clients. Any thread. */
     default void announced() {}
 
-    /** A number that grows while clients use keys that are not in the main store. Any thread. */
-    default long operations() {
+    /**
+     * Counts the clients' operations in stores other than the main store, to show whether they are
+     * in use. Any thread.
+     */
+    default long operationCount() {
         return 0;
     }
 
@@ -73,16 +76,16 @@ public interface MemberExtension {
      * @return the IDs of the members that are known to be fit to lead. It must complete within a
      *     fraction of a second
      */
-    default CompletionStage<Set<Long>> fitToLead() {
+    default CompletionStage<Set<Long>> membersFitToLead() {
         return CompletableFuture.completedStage(Set.of());
     }
 
     /**
      * Called when the cluster has removed the member. Any thread; it must not block.
      *
-     * @return whether the process should start another member instead of ending
+     * @return whether the process should start a new member instead of ending
      */
-    default boolean removed() {
+    default boolean onRemoved() {
         return false;
     }
 

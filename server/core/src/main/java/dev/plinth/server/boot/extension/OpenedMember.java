@@ -1,9 +1,9 @@
 package dev.plinth.server.boot.extension;
 
 import dev.plinth.mvcc.KeyValueStore;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
@@ -20,18 +20,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A member's open files, and the loops that work on them. It has no sockets and no threads, so the
- * simulator has one too.
+ * simulator in the tests can create one too.
  *
- * @param around the member's configuration, data directory, disk, clock, metrics and log
+ * @param context the member's configuration, data directory, disk, clock, metrics and log
  * @param backend the database; a leader's snapshot may replace it
  * @param pageDamage learns of each damaged page of the database
  * @param wal null if the log has no files
  * @param applier executes an entry. An extension may wrap it, with {@link Consensus#applyWith}
- * @param additions lets an extension register the code that applies its own kind of log entry
+ * @param changeRegistry lets an extension register the code that applies its own kind of log entry
  * @param parts collects what must stop with the member, and stops it in the reverse order
  */
 public record OpenedMember(
-        MemberContext around,
+        MemberContext context,
         BackendSlot backend,
         PageDamage pageDamage,
         @Nullable WriteAheadLog wal,
@@ -41,16 +41,16 @@ public record OpenedMember(
         Membership membership,
         Consensus consensus,
         ApplyLoop.EntryApplier applier,
-        Consumer<ExtensionChange> additions,
+        Consumer<ExtensionChange> changeRegistry,
         RunningParts parts) {
 
     public static OpenedMember of(
-            MemberContext around, Engine engine, MemberCore core, RunningParts parts) {
+            MemberContext context, OpenedStorage engine, MemberCore core, RunningParts parts) {
         return new OpenedMember(
-                around,
+                context,
                 engine.backend(),
-                engine.opener().damage(),
-                engine.found().log() instanceof WalEntryLog log ? log.wal() : null,
+                engine.backendOpener().damage(),
+                engine.openedLog().log() instanceof WalEntryLog log ? log.wal() : null,
                 engine.store(),
                 engine.alarms(),
                 core.quota(),

@@ -16,8 +16,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member as an extension sees it once the member's services and its connections to the other
- * members exist.
+ * The view of a member that is given to its extensions. It is available once the member's services
+ * and peer connections exist.
  */
 public interface RunningMember {
     OpenedMember opened();
@@ -30,13 +30,13 @@ public interface RunningMember {
      * The event loops of the member's sockets; empty if it has none of its own. The first one
      * serves the other members.
      */
-    default Iterable<EventExecutor> sockets() {
+    default Iterable<EventExecutor> eventLoops() {
         return List.of();
     }
 
     /**
-     * Returns the combined extension that this member's extensions add to one replica of a
-     * keyspace; null if they add nothing. Any thread.
+     * Asks each of this member's extensions what it adds to a keyspace's replica, and combines the
+     * results into one extension. Returns null if they add nothing. Any thread.
      */
     default @Nullable MemberExtension forKeyspace(KeyspaceHost keyspace) {
         return null;
@@ -73,13 +73,13 @@ public interface RunningMember {
      *
      * @return a task that wakes the agent
      */
-    Runnable run(Agent agent);
+    Runnable startAgent(Agent agent);
 
     /**
-     * Stops the member, and starts the next one in this process. Returns at once. A member inside
-     * another program keeps running.
+     * Stops the member, and starts it again in this process. Returns at once. A member that is
+     * embedded in another program keeps running instead.
      *
-     * @param isRepair whether the log names damaged files as the reason
+     * @param isRepair whether to report damaged files as the reason
      */
     void startAgain(boolean isRepair);
 

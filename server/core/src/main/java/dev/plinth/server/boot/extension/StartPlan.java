@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param cluster the cluster that the member founds or joins; null leaves that to its files and
  *     flags
- * @param isAlone whether the member makes itself the cluster's only member, as with {@code
+ * @param forcesNewCluster whether the member makes itself the cluster's only member, as with {@code
  *     --force-new-cluster}
  */
-public record StartPlan(@Nullable ClusterPlan cluster, boolean isAlone) {}
+public record StartPlan(@Nullable ClusterPlan cluster, boolean forcesNewCluster) {}

@@ -6,7 +6,7 @@ import dev.plinth.server.handshake.TlsProfile;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.GrpcChannels;
+import dev.plinth.server.outbound.GrpcChannelFactory;
 import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.tls.LoggingReloadListener;
@@ -36,10 +36,7 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         boolean hasTls =
                 !discovery.isPlain()
                         || discovery.skipsVerification()
-                        || Stream.of(
-                                        discovery.certificate(),
-                                        discovery.key(),
-                                        discovery.authorities())
+                        || Stream.of(discovery.certificate(), discovery.key(), discovery.caFile())
                                 .anyMatch(Objects::nonNull);
         List<Endpoint> servers;
         try {
@@ -48,12 +45,12 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         } catch (IllegalArgumentException e) {
             throw new StartException("--discovery-endpoints: " + e.getMessage(), e);
         }
-        GrpcChannels channels =
-                new GrpcChannels(
+        GrpcChannelFactory channels =
+                new GrpcChannelFactory(
                         servers,
                         routes,
-                        Sockets.ofSelector(connectMillis(discovery.dialNanos())),
-                        servers.getFirst().encrypts(hasTls) ? tls(discovery, log) : null);
+                        Sockets.forNio(connectMillis(discovery.dialTimeoutNanos())),
+                        servers.getFirst().usesTls(hasTls) ? tls(discovery, log) : null);
         EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
         return new DiscoveryChannel(
                 channels.open(loop, builder -> configure(builder, discovery)), loop);
@@ -93,7 +90,7 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
                     TlsProfile.ofClient(
                             certificate,
                             key,
-                            discovery.authorities(),
+                            discovery.caFile(),
                             discovery.skipsVerification(),
                             TlsProfile.Offer.GRPC);
             return new DialingSslContext(

@@ -22,14 +22,15 @@ import java.util.concurrent.TimeUnit;
  */
 public final class InitialMembers {
     private final ServerConfig config;
-    private final NameService names;
-    private final RouteResolver routes;
+    private final NameService dns;
+    private final RouteResolver proxyRoutes;
     private final Log log;
 
-    public InitialMembers(ServerConfig config, NameService names, RouteResolver routes, Log log) {
-        this.routes = routes;
+    public InitialMembers(
+            ServerConfig config, NameService dns, RouteResolver proxyRoutes, Log log) {
+        this.proxyRoutes = proxyRoutes;
         this.config = config;
-        this.names = names;
+        this.dns = dns;
         this.log = log;
     }
 
@@ -39,15 +40,15 @@ public final class InitialMembers {
      *
      * @throws StartException if the members cannot be determined
      */
-    public ServerConfig found() throws StartException {
+    public ServerConfig discover() throws StartException {
         DiscoveryConfig discovery = config.discovery();
         requireNoV2(discovery);
         String domain = discovery.srvDomain();
         try {
             if (!domain.isEmpty()) {
-                return config.withInitial(
+                return config.withInitialCluster(
                         InitialCluster.parse(
-                                new SrvCluster(names, log)
+                                new SrvCluster(dns, log)
                                         .find(
                                                 domain,
                                                 discovery.srvName(),
@@ -87,24 +88,27 @@ public final class InitialMembers {
     /** Registers this member with the discovery service, and waits there for the others. */
     private ServerConfig viaDiscoveryService(DiscoveryConfig discovery)
             throws StartException, ConfigException {
-        String token = discovery.login().token();
+        String token = discovery.callSettings().token();
         List<String> urls = ListenUrl.texts(config.cluster().advertisePeer());
         String name = config.identity().name();
-        String own = String.join(",", urls.stream().map(url -> name + "=" + url).toList());
-        try (DiscoveryChannel service = DiscoveryChannel.open(discovery, routes, log)) {
-            String found =
+        String ownNameAndUrls =
+                String.join(",", urls.stream().map(url -> name + "=" + url).toList());
+        try (DiscoveryChannel service = DiscoveryChannel.open(discovery, proxyRoutes, log)) {
+            String initialClusterText =
                     new DiscoveryService(
                                     service.channel(),
-                                    discovery.login(),
+                                    discovery.callSettings(),
                                     TimeUnit.SECONDS::sleep,
                                     log)
-                            .join(MemberIds.text(MemberIds.ofInitialMember(urls, token)), own);
-            InitialCluster initial = InitialCluster.parse(found);
+                            .join(
+                                    MemberIds.text(MemberIds.ofInitialMember(urls, token)),
+                                    ownNameAndUrls);
+            InitialCluster initial = InitialCluster.parse(initialClusterText);
             if (initial.hasDuplicateUrl()) {
                 throw new StartException(
                         "discovery cluster " + initial.canonicalText() + " has duplicate url");
             }
-            return config.withInitial(initial, token);
+            return config.withInitialCluster(initial, token);
         } catch (DiscoveryException e) {
             throw new StartException(
                     "failed to join discovery cluster (" + e.getMessage() + ")", e);

@@ -3,7 +3,7 @@ package dev.plinth.server.boot.formation;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
-import dev.plinth.server.replication.peer.endpoints.RemoteCluster.Described;
+import dev.plinth.server.replication.peer.endpoints.RemoteCluster.ClusterDescription;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster.MemberVersions;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -20,18 +20,18 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Joins an existing cluster that already lists this member. It asks the others for the list of
- * members, checks the flags against it, and takes this member's id from it.
+ * Plans how this member joins an existing cluster that already lists it. It asks the others for the
+ * list of members, checks the flags against that list, and finds its own id there.
  */
 public final class JoinedCluster {
     /** The advice in error messages about a member whose files are gone or out of date. */
-    public static final String AFTER_LOSS =
+    public static final String DATA_LOSS_ADVICE =
             "if its data directory was emptied or replaced, remove the member from the cluster"
                     + " (member remove), add it again (member add), and start it on an empty directory"
                     + " with --initial-cluster-state=existing";
 
-    private static final long ASK_NANOS = 10_000_000_000L;
-    private static final String OLDEST_CLUSTER = "3.0.0";
+    private static final long REQUEST_TIMEOUT_NANOS = 10_000_000_000L;
+    private static final String OLDEST_CLUSTER_VERSION = "3.0.0";
 
     private final ServerConfig config;
 
@@ -49,12 +49,16 @@ public final class JoinedCluster {
         // already, so that flag may be missing.
         NewCluster.requireOwnName(config);
         try {
-            ClusterPlan plan = describedPlan(remote);
-            String version = compatibleVersion(plan.existing(), plan.identity().memberId(), remote);
-            requireAllowedLearners(plan.existing());
+            ClusterPlan plan = planFromMemberLists(remote);
+            String version =
+                    compatibleVersion(plan.existingMembers(), plan.identity().memberId(), remote);
+            checkLearnerLimit(plan.existingMembers());
             requireNoVoteForReplica(plan);
             return new ClusterPlan(
-                    plan.identity(), /* firstMembers= */ List.of(), plan.existing(), version);
+                    plan.identity(),
+                    /* initialMembers= */ List.of(),
+                    plan.existingMembers(),
+                    version);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartException("interrupted while asking the other members", e);
@@ -62,33 +66,33 @@ public final class JoinedCluster {
     }
 
     /**
-     * Asks the other members one by one for the list of members, and takes the first list in which
-     * this member has no name yet: a member only gets one when it starts. A follower that lags
-     * behind may still list a removed member with the same URLs, under its name. If this member
-     * took over that id, it would soon exit, because it would learn that it was removed.
+     * Asks the other members one by one for the list of members. Takes the first list in which this
+     * member has no name yet, since a member gets its name only when it starts. An entry with a
+     * name may be stale: a lagging follower may still list a removed member with the same URLs. If
+     * this member took that id, it would soon learn that it was removed, and exit.
      *
      * <p>If this member has a name in all lists, the first list is used.
      */
-    private ClusterPlan describedPlan(RemoteCluster remote)
+    private ClusterPlan planFromMemberLists(RemoteCluster remote)
             throws StartException, InterruptedException {
         ClusterPlan firstWithName = null;
         StartException mismatch = null;
         for (String url : NewCluster.otherUrls(config)) {
-            Described described = remote.describe(List.of(url), ASK_NANOS);
+            ClusterDescription described = remote.describe(List.of(url), REQUEST_TIMEOUT_NANOS);
             if (described == null) {
                 continue;
             }
             List<ClusterMember> existing = new ArrayList<>(described.members());
             existing.sort(Comparator.comparing(ClusterMember::id, Long::compareUnsigned));
             try {
-                long own = ownId(existing);
+                long ownId = ownId(existing);
                 ClusterPlan plan =
                         new ClusterPlan(
-                                new WalMetadata(own, described.clusterId()),
-                                /* firstMembers= */ List.of(),
+                                new WalMetadata(ownId, described.clusterId()),
+                                /* initialMembers= */ List.of(),
                                 existing);
                 if (existing.stream()
-                        .anyMatch(member -> member.id() == own && member.name().isEmpty())) {
+                        .anyMatch(member -> member.id() == ownId && member.name().isEmpty())) {
                     return plan;
                 }
                 firstWithName = firstWithName == null ? plan : firstWithName;
@@ -108,15 +112,15 @@ public final class JoinedCluster {
 
     /** Returns this member's id, if the list has the same members as {@code --initial-cluster}. */
     private long ownId(List<ClusterMember> existing) throws StartException {
-        Map<String, List<String>> local = config.cluster().initial().urlsByName();
+        Map<String, List<String>> configuredUrls = config.cluster().initial().urlsByName();
         String prefix =
                 "error validating peerURLs " + config.cluster().initial().canonicalText() + ": ";
-        if (existing.size() != local.size()) {
+        if (existing.size() != configuredUrls.size()) {
             throw new StartException(prefix + "member count is unequal");
         }
         Map<String, Long> idByName = new HashMap<>();
         for (ClusterMember member : existing) {
-            String name = match(member, local, idByName.keySet());
+            String name = configuredName(member, configuredUrls, idByName.keySet());
             if (name == null) {
                 // The text follows etcd's. No resolver error is kept here, so it always says <nil>.
                 throw new StartException(
@@ -139,14 +143,14 @@ public final class JoinedCluster {
      * The name of a member in {@code --initial-cluster}, found by its URLs; null if it is not
      * there. Compares the URLs as they are, and only then resolves their host names.
      *
-     * @param local the URLs in {@code --initial-cluster}, by name
+     * @param configuredUrls the URLs in {@code --initial-cluster}, by name
      * @param taken names that were found for other members
      */
-    private static @Nullable String match(
-            ClusterMember member, Map<String, List<String>> local, Set<String> taken) {
+    private static @Nullable String configuredName(
+            ClusterMember member, Map<String, List<String>> configuredUrls, Set<String> taken) {
         TreeSet<String> theirs = new TreeSet<>(member.peerUrls());
         for (boolean resolves : new boolean[] {false, true}) {
-            for (Map.Entry<String, List<String>> entry : local.entrySet()) {
+            for (Map.Entry<String, List<String>> entry : configuredUrls.entrySet()) {
                 Set<String> ours = new TreeSet<>(entry.getValue());
                 boolean isEqual =
                         resolves
@@ -165,16 +169,16 @@ public final class JoinedCluster {
      * During a downgrade, the joining member must already have the target version, which is one
      * minor version below the cluster's.
      */
-    private String compatibleVersion(List<ClusterMember> existing, long own, RemoteCluster remote)
+    private String compatibleVersion(List<ClusterMember> existing, long ownId, RemoteCluster remote)
             throws StartException, InterruptedException {
-        String lowest = OLDEST_CLUSTER;
-        String highest = config.compat().clusterVersion();
-        String agreed = null;
+        String lowestAccepted = OLDEST_CLUSTER_VERSION;
+        String highestAccepted = config.compat().clusterVersion();
+        String newestReported = null;
         long timeout = config.raft().requestTimeoutNanos();
         List<MemberVersions> found = new ArrayList<>();
         Boolean isDowngrading = null;
         for (ClusterMember member : existing) {
-            if (member.id() == own) {
+            if (member.id() == ownId) {
                 continue;
             }
             MemberVersions versions = remote.versions(member.peerUrls(), timeout);
@@ -186,8 +190,8 @@ public final class JoinedCluster {
             }
         }
         if (Boolean.TRUE.equals(isDowngrading)) {
-            lowest = nextMinor(highest);
-            highest = lowest;
+            lowestAccepted = nextMinor(highestAccepted);
+            highestAccepted = lowestAccepted;
         }
         for (MemberVersions versions : found) {
             String cluster = versions.cluster();
@@ -196,16 +200,20 @@ public final class JoinedCluster {
                 continue;
             }
             String minor = cluster.substring(0, cluster.lastIndexOf('.')) + ".0";
-            if (Versions.compare(minor, lowest) < 0 || Versions.compare(minor, highest) > 0) {
+            if (Versions.compare(minor, lowestAccepted) < 0
+                    || Versions.compare(minor, highestAccepted) > 0) {
                 throw incompatible();
             }
             // A member that is behind may not know the newest version yet.
-            agreed = agreed == null || Versions.compare(minor, agreed) > 0 ? minor : agreed;
+            newestReported =
+                    newestReported == null || Versions.compare(minor, newestReported) > 0
+                            ? minor
+                            : newestReported;
         }
-        if (agreed == null) {
+        if (newestReported == null) {
             throw incompatible();
         }
-        return agreed;
+        return newestReported;
     }
 
     private static StartException incompatible() {
@@ -217,7 +225,7 @@ public final class JoinedCluster {
         return parts[0] + "." + (Integer.parseInt(parts[1]) + 1) + ".0";
     }
 
-    private void requireAllowedLearners(List<ClusterMember> existing) throws StartException {
+    private void checkLearnerLimit(List<ClusterMember> existing) throws StartException {
         long learners = existing.stream().filter(ClusterMember::isLearner).count();
         if (learners > config.cluster().learnersMax()) {
             throw new StartException("membership: too many learner members in cluster");
@@ -225,10 +233,10 @@ public final class JoinedCluster {
     }
 
     private void requireNoVoteForReplica(ClusterPlan plan) throws StartException {
-        long own = plan.identity().memberId();
+        long ownId = plan.identity().memberId();
         if (config.steward().isReplica()
-                && plan.existing().stream()
-                        .anyMatch(each -> each.id() == own && !each.isLearner())) {
+                && plan.existingMembers().stream()
+                        .anyMatch(each -> each.id() == ownId && !each.isLearner())) {
             throw new StartException(
                     "--replica: this member was added as a voter; remove it and add it again with \"member add --learner\", or start it without --replica");
         }

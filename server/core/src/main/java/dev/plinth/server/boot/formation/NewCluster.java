@@ -17,9 +17,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.TreeSet;
 
-/** Creates a new cluster from the flags. */
+/** Plans a new cluster from the flags: its ID and its initial members. */
 public final class NewCluster {
-    private static final long ASK_NANOS = 1_000_000_000L;
+    private static final long REQUEST_TIMEOUT_NANOS = 1_000_000_000L;
 
     private final ServerConfig config;
 
@@ -38,13 +38,13 @@ public final class NewCluster {
             throw new StartException(
                     "a replica cannot found a cluster: add it with \"member add --learner\", and start it with --initial-cluster-state=existing");
         }
-        ClusterPlan plan = founded();
+        ClusterPlan plan = planFromFlags();
         requireNotBootstrapped(plan.identity().memberId(), remote);
         return plan;
     }
 
     /** Plans the new cluster from the flags alone, without asking other members. */
-    public ClusterPlan founded() throws StartException {
+    public ClusterPlan planFromFlags() throws StartException {
         requireOwnUrls(config);
         List<ClusterMember> members = members();
         return new ClusterPlan(
@@ -52,7 +52,7 @@ public final class NewCluster {
                 members.stream()
                         .map(member -> new Peer(member.id(), Bytes.utf8(MemberJson.write(member))))
                         .toList(),
-                /* existing= */ List.of());
+                /* existingMembers= */ List.of());
     }
 
     private List<ClusterMember> members() {
@@ -78,18 +78,18 @@ public final class NewCluster {
      */
     private WalMetadata identity(List<ClusterMember> members) throws StartException {
         String name = config.identity().name();
-        long own = 0;
-        long previous = 0;
+        long ownId = 0;
+        long previousId = 0;
         for (ClusterMember member : members) {
-            if (member.id() == previous) {
+            if (member.id() == previousId) {
                 throw new StartException(
                         "member exists with identical ID " + MemberIds.text(member.id()));
             }
-            previous = member.id();
-            own = member.name().equals(name) ? member.id() : own;
+            previousId = member.id();
+            ownId = member.name().equals(name) ? member.id() : ownId;
         }
         return new WalMetadata(
-                own, MemberIds.ofCluster(members.stream().map(ClusterMember::id).toList()));
+                ownId, MemberIds.ofCluster(members.stream().map(ClusterMember::id).toList()));
     }
 
     /**
@@ -99,9 +99,9 @@ public final class NewCluster {
      */
     private void requireNotBootstrapped(long id, RemoteCluster remote) throws StartException {
         List<String> others = otherUrls(config);
-        RemoteCluster.Described described;
+        RemoteCluster.ClusterDescription described;
         try {
-            described = remote.describe(others, ASK_NANOS);
+            described = remote.describe(others, REQUEST_TIMEOUT_NANOS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartException("interrupted while asking the other members", e);
@@ -115,7 +115,7 @@ public final class NewCluster {
                         "member "
                                 + MemberIds.text(id)
                                 + " has already been bootstrapped; "
-                                + JoinedCluster.AFTER_LOSS);
+                                + JoinedCluster.DATA_LOSS_ADVICE);
             }
         }
     }
@@ -138,37 +138,37 @@ public final class NewCluster {
      * Checks that the list of initial members contains this one, with the URLs that it advertises.
      */
     private static void requireOwnUrls(ServerConfig config) throws StartException {
-        List<String> own = requireOwnName(config);
+        List<String> listedUrls = requireOwnName(config);
         InitialCluster initial = config.cluster().initial();
         String name = config.identity().name();
         List<String> advertised = ListenUrl.texts(config.cluster().advertisePeer());
-        if (new TreeSet<>(own).equals(new TreeSet<>(advertised))
-                || PeerUrl.resolved(own).equals(PeerUrl.resolved(advertised))) {
+        if (new TreeSet<>(listedUrls).equals(new TreeSet<>(advertised))
+                || PeerUrl.resolved(listedUrls).equals(PeerUrl.resolved(advertised))) {
             return;
         }
         for (String url : advertised) {
-            if (!own.contains(url)) {
+            if (!listedUrls.contains(url)) {
                 throw new StartException(
                         "--initial-advertise-peer-urls has %s but missing from --initial-cluster=%s"
                                 .formatted(url, initial.canonicalText()));
             }
         }
-        String named = String.join(",", own.stream().map(url -> name + "=" + url).toList());
+        String named = String.join(",", listedUrls.stream().map(url -> name + "=" + url).toList());
         throw new StartException(
                 "--initial-cluster has %s but missing from --initial-advertise-peer-urls=%s"
                         .formatted(named, String.join(",", advertised)));
     }
 
     /**
-     * Checks that the list of initial members contains this one.
+     * Checks that the list of initial members contains this member's name, and no URL twice.
      *
-     * @return its URLs there
+     * @return the URLs that the list has for this member
      */
     static List<String> requireOwnName(ServerConfig config) throws StartException {
         InitialCluster initial = config.cluster().initial();
         String name = config.identity().name();
-        List<String> own = initial.urlsByName().get(name);
-        if (own == null) {
+        List<String> listedUrls = initial.urlsByName().get(name);
+        if (listedUrls == null) {
             throw new StartException(
                     "couldn't find local name \""
                             + name
@@ -178,6 +178,6 @@ public final class NewCluster {
             throw new StartException(
                     "initial cluster " + initial.canonicalText() + " has duplicate url");
         }
-        return own;
+        return listedUrls;
     }
 }

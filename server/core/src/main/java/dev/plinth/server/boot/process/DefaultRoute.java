@@ -50,15 +50,15 @@ public final class DefaultRoute {
      */
     static @Nullable String device(List<String> routes) {
         String device = null;
-        long least = Long.MAX_VALUE;
+        long lowestMetric = Long.MAX_VALUE;
         for (String route : routes) {
             String[] fields = route.strip().split("\\s+", -1);
             if (fields.length > MASK
                     && fields[DESTINATION].equals(ANYWHERE)
                     && fields[MASK].equals(ANYWHERE)
-                    && Long.parseLong(fields[METRIC]) < least) {
+                    && Long.parseLong(fields[METRIC]) < lowestMetric) {
                 device = fields[0];
-                least = Long.parseLong(fields[METRIC]);
+                lowestMetric = Long.parseLong(fields[METRIC]);
             }
         }
         return device;

@@ -5,7 +5,7 @@ import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.V2DataGuard;
 import java.util.Map;
 
 /**
@@ -30,7 +30,7 @@ public final class FlagWarnings {
 
     private FlagWarnings() {}
 
-    public static void tell(ServerConfig config, Log log) {
+    public static void logAll(ServerConfig config, Log log) {
         FlagValues flags = config.flags();
         for (String name : flags.formerNames()) {
             log.warn(
@@ -38,7 +38,7 @@ public final class FlagWarnings {
                     "flag",
                     name);
         }
-        for (FlagValues.KeyNote note : flags.keyNotes()) {
+        for (FlagValues.KeyWarning note : flags.keyWarnings()) {
             log.warn("config file: " + note.key() + " " + note.problem(), "line", note.line());
         }
         for (String name : flags.ignoredNames()) {
@@ -47,21 +47,21 @@ public final class FlagWarnings {
         for (GoFlag flag : flags.table().all()) {
             boolean dropsV2 =
                     flag.name().equals("v2-deprecation")
-                            && V2Data.mayDrop(config.storage().v2Deprecation());
+                            && V2DataGuard.mayDrop(config.storage().v2Deprecation());
             if (dropsV2) {
                 log.warn(
                         V2_DEPRECATED,
                         "exception",
                         "with this value, Plinth drops data of the v2 API");
             } else if (flags.givenNames().contains(flag.name())) {
-                tellOf(flag, log);
+                warnIfDeprecatedOrInert(flag, log);
             }
         }
-        if (config.maintenance().mode().isEmpty()) {
+        if (config.maintenance().compactionMode().isEmpty()) {
             log.warn("--auto-compaction-mode is empty, which turns automatic compaction off");
         }
-        String retention = config.maintenance().retention();
-        if (config.maintenance().mode().equals("revision")
+        String retention = config.maintenance().compactionRetention();
+        if (config.maintenance().compactionMode().equals("revision")
                 && !retention.isEmpty()
                 && !ConfigRules.isRetentionNumber(retention)) {
             log.warn(
@@ -101,11 +101,11 @@ public final class FlagWarnings {
     }
 
     /** Warns if a flag that the operator has set is deprecated, or has no effect in Plinth. */
-    private static void tellOf(GoFlag flag, Log log) {
+    private static void warnIfDeprecatedOrInert(GoFlag flag, Log log) {
         String deprecated = DEPRECATED.get(flag.name());
         if (deprecated != null) {
             log.warn(deprecated);
-        } else if (flag.standing() instanceof GoFlag.Standing.Inert(String instead)) {
+        } else if (flag.status() instanceof GoFlag.Status.Inert(String instead)) {
             log.warn("flag has no effect here", "flag", flag.name(), "instead", instead);
         }
     }

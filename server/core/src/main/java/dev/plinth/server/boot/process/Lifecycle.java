@@ -13,7 +13,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Controls how the process ends: by a signal, because the member stops by itself, or because a
+ * Reports when a member runs and when it serves clients, and takes requests to restart it. It also
+ * controls how the process ends: by a signal, because the member stops by itself, or because a
  * failure makes it unsafe to continue.
  *
  * <p>After a signal, the JVM runs the shutdown hook registered here, and the process then ends by
@@ -21,19 +22,19 @@ import org.jspecify.annotations.Nullable;
  * code 1 as soon as that is logged, because nothing more may be written.
  */
 public final class Lifecycle {
-    private static final int FAILED = 1;
+    private static final int FAILURE_EXIT_CODE = 1;
 
     private final Log log;
 
     /**
      * Stops an embedded member after a failure; null for a standalone server, whose process halts.
      */
-    private final @Nullable Runnable halt;
+    private final @Nullable Runnable haltEmbedded;
 
     private final Runnable beforeServing;
     private final WarmUpState warmUpState;
     private final Consumer<SocketLoops> onServing;
-    private final CountDownLatch ended = new CountDownLatch(1);
+    private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final CompletableFuture<Boolean> running = new CompletableFuture<>();
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
     private final CompletableFuture<Integer> stopped = new CompletableFuture<>();
@@ -42,64 +43,68 @@ public final class Lifecycle {
      * The shutdown hook while the member starts. It does nothing if the process ends without a
      * signal.
      */
-    private final Thread signalAtStart = new Thread(this::endAtStart, "signal at start");
+    private final Thread startupSignalHook = new Thread(this::exitIfSignalled, "signal at start");
 
     private volatile Runnable beforeHalt = () -> {};
-    private volatile int code;
-    private volatile boolean isToStartAgain;
-    private volatile boolean isForRepair;
+    private volatile int exitStatus;
+    private volatile boolean isRestartRequested;
+    private volatile boolean isRestartForRepair;
 
     /**
      * Creates the lifecycle of a standalone server.
      *
-     * @param notifySocket where systemd waits until clients are served; empty if it does not
+     * @param notifySocket the socket on which systemd waits to hear that clients are served; empty
+     *     if there is none
      * @param beforeServing may delay the first clients for a moment
      */
     public Lifecycle(
             Log log, String notifySocket, Runnable beforeServing, WarmUpState warmUpState) {
         this(
                 log,
-                /* halt= */ null,
+                /* haltEmbedded= */ null,
                 beforeServing,
                 warmUpState,
-                sockets -> SystemdNotifier.readyInBackground(notifySocket, sockets, log));
+                sockets -> SystemdNotifier.notifyReadyInBackground(notifySocket, sockets, log));
     }
 
     /**
      * Creates the lifecycle of an embedded member, which runs inside another program.
      *
-     * @param halt stops the member immediately, without any more writes
+     * @param haltEmbedded stops the member immediately, without any more writes
      * @param onServing runs when clients are served
      */
-    public Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
-        this(log, halt, /* beforeServing= */ () -> {}, WarmUpState.warm(), onServing);
+    public Lifecycle(Log log, Runnable haltEmbedded, Consumer<SocketLoops> onServing) {
+        this(log, haltEmbedded, /* beforeServing= */ () -> {}, WarmUpState.warm(), onServing);
     }
 
     private Lifecycle(
             Log log,
-            @Nullable Runnable halt,
+            @Nullable Runnable haltEmbedded,
             Runnable beforeServing,
             WarmUpState warmUpState,
             Consumer<SocketLoops> onServing) {
         this.log = log;
         this.beforeServing = beforeServing;
         this.warmUpState = warmUpState;
-        this.halt = halt;
+        this.haltEmbedded = haltEmbedded;
         this.onServing = onServing;
     }
 
     /** Whether the member has the process to itself, and so may change the JVM's threads. */
     public boolean ownsProcess() {
-        return halt == null;
+        return haltEmbedded == null;
     }
 
-    /** Whether the process has finished its warm-up. An embedded member has none, and is warm. */
+    /**
+     * Whether the process has finished its warm-up. An embedded member has no warm-up, and counts
+     * as warm.
+     */
     public WarmUpState warmUpState() {
         return warmUpState;
     }
 
     /** Sets what a standalone server does last if an agent fails. It must not take long. */
-    public void beforeHalt(Runnable step) {
+    public void setBeforeHalt(Runnable step) {
         beforeHalt = step;
     }
 
@@ -121,7 +126,7 @@ public final class Lifecycle {
     }
 
     /** Call this when clients are served. */
-    public void served(SocketLoops sockets) {
+    public void markServing(SocketLoops sockets) {
         serving.complete(null);
         onServing.accept(sockets);
     }
@@ -139,11 +144,11 @@ public final class Lifecycle {
      * arrives meanwhile, there is nothing to close yet, but the process must still end by that
      * signal.
      */
-    public void starting() {
-        Runtime.getRuntime().addShutdownHook(signalAtStart);
+    public void installStartupSignalHook() {
+        Runtime.getRuntime().addShutdownHook(startupSignalHook);
     }
 
-    private void endAtStart() {
+    private void exitIfSignalled() {
         ShutdownSignal signal = ShutdownSignal.received();
         if (signal != ShutdownSignal.NONE) {
             ProcessExit.bySignal(log, signal);
@@ -159,7 +164,7 @@ public final class Lifecycle {
                 new Thread(
                         () -> {
                             ShutdownSignal signal = ShutdownSignal.received();
-                            log.info("received signal; shutting down", "signal", signal.words());
+                            log.info("received signal; shutting down", "signal", signal.logName());
                             parts.close();
                             if (ProcessHandle.current().pid() == 1) {
                                 // The kernel does not let a signal end PID 1, the first process of
@@ -171,14 +176,14 @@ public final class Lifecycle {
                         "signal");
         try {
             Runtime.getRuntime().addShutdownHook(hook);
-            boolean _ = Runtime.getRuntime().removeShutdownHook(signalAtStart);
+            boolean _ = Runtime.getRuntime().removeShutdownHook(startupSignalHook);
         } catch (IllegalStateException _) {
             // A signal has just arrived, and the hook for the start is ending the process.
         }
         boolean isInterrupted = false;
         while (true) {
             try {
-                ended.await();
+                stopRequested.await();
                 break;
             } catch (InterruptedException _) {
                 isInterrupted = true;
@@ -192,9 +197,9 @@ public final class Lifecycle {
             parts.close();
         } catch (IllegalStateException _) {
             // A signal arrived at the same time, and its hook closes the member.
-            isToStartAgain = false;
+            isRestartRequested = false;
         }
-        return code;
+        return exitStatus;
     }
 
     /** Stops the member with an exit code. */
@@ -204,36 +209,37 @@ public final class Lifecycle {
 
     /** Stops the member because it cannot serve clients. */
     public void fail(Throwable cause) {
-        end(FAILED, cause);
+        end(FAILURE_EXIT_CODE, cause);
     }
 
     private void end(int exitCode, Throwable reason) {
-        code = exitCode;
+        exitStatus = exitCode;
         serving.completeExceptionally(reason);
         stopped.complete(exitCode);
-        ended.countDown();
+        stopRequested.countDown();
     }
 
     /**
-     * Stops the member and restarts it in the same process. An embedded member continues, because
-     * it has no thread in {@link #awaitEnd}. It repairs its files on its next start.
+     * Stops the member and restarts it in the same process. An embedded member keeps running
+     * instead, because no thread waits in {@link #awaitEnd}. It repairs its files on its next
+     * start.
      *
      * @param isRepair whether damaged files are the reason
      */
-    public void startAgain(boolean isRepair) {
-        isForRepair = isRepair;
-        isToStartAgain = true;
-        ended.countDown();
+    public void requestRestart(boolean isRepair) {
+        isRestartForRepair = isRepair;
+        isRestartRequested = true;
+        stopRequested.countDown();
     }
 
     /** Whether the member has stopped in order to restart. */
-    public boolean isToStartAgain() {
-        return isToStartAgain;
+    public boolean isRestartRequested() {
+        return isRestartRequested;
     }
 
     /** Whether damaged files are the reason for the restart. */
-    public boolean isForRepair() {
-        return isForRepair;
+    public boolean isRestartForRepair() {
+        return isRestartForRepair;
     }
 
     /**
@@ -245,8 +251,8 @@ public final class Lifecycle {
             log.fatal(
                     "this member has lost entries that it had acknowledged",
                     "remedy",
-                    JoinedCluster.AFTER_LOSS);
-            stopNow();
+                    JoinedCluster.DATA_LOSS_ADVICE);
+            halt();
             return;
         }
         log.error("agent failed", cause, "agent", agent);
@@ -256,14 +262,14 @@ public final class Lifecycle {
                 agent,
                 "error",
                 String.valueOf(cause.getMessage()));
-        stopNow();
+        halt();
     }
 
-    private void stopNow() {
-        if (halt == null) {
-            ProcessExit.halt(log, FAILED, beforeHalt);
+    private void halt() {
+        if (haltEmbedded == null) {
+            ProcessExit.halt(log, FAILURE_EXIT_CODE, beforeHalt);
         } else {
-            halt.run();
+            haltEmbedded.run();
         }
     }
 

@@ -24,7 +24,7 @@ public final class LifecycleLog {
     }
 
     /** Logs the URLs on which the member is going to listen. */
-    public void listeners() {
+    public void logListeners() {
         log.info(
                 "configuring peer listeners",
                 "listen-peer-urls",
@@ -36,10 +36,11 @@ public final class LifecycleLog {
     }
 
     /** Logs the configuration in one line. */
-    public void settings(boolean isRestart) {
+    public void logSettings(boolean isRestart) {
         ServerConfig.Raft raft = config.raft();
         MaintenanceConfig maintenance = config.maintenance();
-        // At most one of the two is set. As in etcd, a number of revisions counts as nanoseconds.
+        // The retention is either a time or a number of revisions. As in etcd, a number of
+        // revisions is printed as if it were nanoseconds.
         String retention =
                 GoDuration.format(Math.max(maintenance.keptNanos(), maintenance.keptRevisions()));
         log.info(
@@ -99,9 +100,9 @@ public final class LifecycleLog {
                 "listen-metrics-urls",
                 ListenUrl.texts(config.listeners().metrics()),
                 "cors",
-                new TreeSet<>(config.clients().origins()),
+                new TreeSet<>(config.clients().corsOrigins()),
                 "host-whitelist",
-                new TreeSet<>(config.clients().hosts()),
+                new TreeSet<>(config.clients().hostWhitelist()),
                 "initial-cluster",
                 config.cluster().initial().canonicalText(),
                 "initial-cluster-state",
@@ -139,7 +140,7 @@ public final class LifecycleLog {
     }
 
     /** Logs the database's quota, and the URLs that the member serves. */
-    public void serving(long memberId) {
+    public void logServing(long memberId) {
         long quota = config.storage().quotaBytes();
         log.info(
                 quota == BackendQuota.DEFAULT_BYTES
@@ -167,11 +168,11 @@ public final class LifecycleLog {
                 ListenUrl.texts(config.listeners().metrics()));
     }
 
-    public void closing() {
+    public void logClosing() {
         logStop("closing etcd server");
     }
 
-    public void closed() {
+    public void logClosed() {
         logStop("closed etcd server");
     }
 

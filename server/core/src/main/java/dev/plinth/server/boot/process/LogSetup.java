@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.plinth.server.config.LogRotation;
 import dev.plinth.server.config.PathEncoding;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.observability.JournalStream;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.RotatingFile;
 import dev.plinth.server.observability.SinkLoggerFinder;
+import dev.plinth.server.observability.SystemdJournalStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -42,7 +42,8 @@ public final class LogSetup {
         return Path.of(config.isUrl(output) ? PathEncoding.decode(path) : path);
     }
 
-    private static OutputStream file(Path path, @Nullable LogRotation rotation) throws IOException {
+    private static OutputStream openFile(Path path, @Nullable LogRotation rotation)
+            throws IOException {
         // Rotation renames the file, which is not possible for a device or a pipe.
         return rotation == null || (Files.exists(path) && !Files.isRegularFile(path))
                 ? new FileOutputStream(path.toFile(), /* append= */ true)
@@ -69,9 +70,9 @@ public final class LogSetup {
                         case "systemd/journal" ->
                                 System.getenv("JOURNAL_STREAM") == null
                                         ? LogSink.standardError()
-                                        : new JournalStream(LogSink.standardError());
+                                        : new SystemdJournalStream(LogSink.standardError());
                         case "stdout" -> new FileOutputStream(FileDescriptor.out);
-                        default -> file(path(output, config), config.rotation());
+                        default -> openFile(path(output, config), config.rotation());
                     });
         }
         LogLevel level = LogLevel.of(config.level());
@@ -95,7 +96,7 @@ public final class LogSetup {
         sink.writeInBackground(threads);
         System.setErr(
                 new PrintStream(
-                        sink.queued(LogSink.standardError(), threads),
+                        sink.wrapInQueue(LogSink.standardError(), threads),
                         /* autoFlush= */ false,
                         UTF_8));
     }

@@ -14,50 +14,52 @@ import java.util.function.LongSupplier;
  * only a tenth is live.
  *
  * <p>The old generation may grow by as much as is live, but at least by {@link #GROWTH_BYTES_MIN}.
- * A pause takes time proportional to the live data, so pauses take only a limited share of the time
- * that it takes to produce this much garbage. Other collectors handle this themselves.
+ * A pause takes time in proportion to the live data. So the longer the pauses are, the rarer they
+ * get, and their share of the running time stays limited. Other collectors handle this themselves.
  *
  * <p>A collection stops the member for 50 ms or more. So smaller amounts of garbage are collected
- * only when no client has used a key for a while. One thread calls {@link #turn} periodically.
+ * only when no client has used a key for a while. One thread calls {@link #collectIfNeeded}
+ * periodically.
  */
 public final class OldGenerationMonitor {
     /** How much the old generation may always grow before we collect it. */
     static final long GROWTH_BYTES_MIN = 256L << 20;
 
     /**
-     * How much it may grow once {@link #turn} has been called {@link #QUIET_TURNS} times without a
-     * client's operation in between. A quarter of the live data is allowed if that is more. The
-     * garbage of a warm-up may exceed this, and is then collected.
+     * How much the old generation may grow while the member is quiet, which means that no client's
+     * operation came in the last {@link #QUIET_CHECKS} calls of {@link #collectIfNeeded}. A quarter
+     * of the live data is allowed if that is more. The garbage of a warm-up may exceed this, and is
+     * then collected.
      */
     static final long QUIET_GROWTH_BYTES_MIN = 16L << 20;
 
-    static final int QUIET_TURNS = 10;
+    static final int QUIET_CHECKS = 10;
 
     /** Only the serial collector calls its old generation this. */
     private static final String SERIAL_POOL = "Tenured Gen";
 
     private final LongSupplier usedBytes;
-    private final LongSupplier aliveBytes;
+    private final LongSupplier liveBytes;
     private final LongSupplier operations;
     private final Runnable collection;
 
     private long lastOperations;
-    private int quietTurns;
+    private int quietChecks;
 
     /**
      * Watches a memory pool.
      *
-     * @param aliveBytes its size after the last collection
+     * @param liveBytes its size after the last collection
      * @param operations counts what clients have done
      * @param collection runs a collection
      */
     OldGenerationMonitor(
             LongSupplier usedBytes,
-            LongSupplier aliveBytes,
+            LongSupplier liveBytes,
             LongSupplier operations,
             Runnable collection) {
         this.usedBytes = usedBytes;
-        this.aliveBytes = aliveBytes;
+        this.liveBytes = liveBytes;
         this.operations = operations;
         this.collection = collection;
     }
@@ -70,28 +72,29 @@ public final class OldGenerationMonitor {
                 .map(pool ->
                         new OldGenerationMonitor(
                                 () -> pool.getUsage().getUsed(),
-                                () -> alive(pool),
+                                () -> liveBytesOf(pool),
                                 operations,
                                 System::gc));
     }
 
-    private static long alive(MemoryPoolMXBean pool) {
+    private static long liveBytesOf(MemoryPoolMXBean pool) {
         MemoryUsage collected = pool.getCollectionUsage();
         return collected == null ? 0 : collected.getUsed();
     }
 
     /** Checks the growth once, and collects the old generation if it is too large. */
-    public void turn() {
-        long alive = aliveBytes.getAsLong();
+    public void collectIfNeeded() {
+        long live = liveBytes.getAsLong();
         long used = usedBytes.getAsLong();
-        long done = operations.getAsLong();
-        quietTurns = done == lastOperations ? Math.min(quietTurns + 1, QUIET_TURNS) : 0;
-        lastOperations = done;
-        long allowed =
-                quietTurns == QUIET_TURNS
-                        ? Math.max(QUIET_GROWTH_BYTES_MIN, alive / 4)
-                        : Math.max(GROWTH_BYTES_MIN, alive);
-        if (used - alive > allowed) {
+        long operationCount = operations.getAsLong();
+        quietChecks =
+                operationCount == lastOperations ? Math.min(quietChecks + 1, QUIET_CHECKS) : 0;
+        lastOperations = operationCount;
+        long allowedGrowth =
+                quietChecks == QUIET_CHECKS
+                        ? Math.max(QUIET_GROWTH_BYTES_MIN, live / 4)
+                        : Math.max(GROWTH_BYTES_MIN, live);
+        if (used - live > allowedGrowth) {
             collection.run();
         }
     }

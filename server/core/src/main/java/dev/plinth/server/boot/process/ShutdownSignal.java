@@ -12,14 +12,14 @@ enum ShutdownSignal {
     NONE(0, "none");
 
     /** After a signal, Java's exit code is this plus the signal's number. */
-    private static final int SIGNALLED = 128;
+    private static final int SIGNAL_EXIT_CODE_BASE = 128;
 
     private final int number;
-    private final String words;
+    private final String logName;
 
-    ShutdownSignal(int number, String words) {
+    ShutdownSignal(int number, String logName) {
         this.number = number;
-        this.words = words;
+        this.logName = logName;
     }
 
     /**
@@ -38,13 +38,14 @@ enum ShutdownSignal {
         return NONE;
     }
 
-    String words() {
-        return words;
+    String logName() {
+        return logName;
     }
 
     /**
-     * Makes the process end by this signal after all hooks have run, or at once if nobody reads its
-     * standard output or error any more, because the JVM would wait for that forever.
+     * Makes the process end by this signal after all hooks have run. If nobody reads its standard
+     * output or error any more, it ends at once, because the JVM would wait forever for the blocked
+     * output.
      */
     void endProcess() {
         if (this != NONE) {
@@ -53,7 +54,7 @@ enum ShutdownSignal {
             if (BlockedOutput.exists()) {
                 BlockedOutput.raise(number);
                 // Only the first process of a container gets here, because no signal ends it.
-                BlockedOutput.exit(SIGNALLED + number);
+                BlockedOutput.exit(SIGNAL_EXIT_CODE_BASE + number);
             }
         }
     }

@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * Tells systemd (or whoever set {@code NOTIFY_SOCKET}) that the member is ready. It sends one
  * datagram, {@code READY=1}, to the socket; see sd_notify(3). A name that starts with {@code @} is
  * in the abstract namespace.
+ *
+ * <p>When a new process takes over the member, this class also tells systemd which process is now
+ * the service's main process.
  */
 public final class SystemdNotifier {
     private static final String READY = "READY=1";
@@ -27,7 +30,7 @@ public final class SystemdNotifier {
      *
      * @param socket the variable's value; empty if no one is waiting
      */
-    public static void ready(String socket, SocketLoops sockets, Log log) {
+    public static void notifyReady(String socket, SocketLoops sockets, Log log) {
         log.info("notifying init daemon");
         try {
             if (!socket.isEmpty()) {
@@ -40,11 +43,14 @@ public final class SystemdNotifier {
     }
 
     /** Sends the notification without waiting for the receiver, whose queue may be full. */
-    static void readyInBackground(String socket, SocketLoops sockets, Log log) {
+    static void notifyReadyInBackground(String socket, SocketLoops sockets, Log log) {
         if (socket.isEmpty()) {
-            ready(socket, sockets, log);
+            notifyReady(socket, sockets, log);
         } else {
-            Thread.ofPlatform().daemon().name("notify").start(() -> ready(socket, sockets, log));
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("notify")
+                    .start(() -> notifyReady(socket, sockets, log));
         }
     }
 

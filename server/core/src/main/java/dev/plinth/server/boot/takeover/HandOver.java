@@ -41,21 +41,21 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HandOver {
     // How long the preparation waits for the saved key index, and for a snapshot.
-    private static final Duration INDEX_LIMIT = Duration.ofMinutes(1);
-    private static final Duration SNAPSHOT_LIMIT = Duration.ofSeconds(2);
+    private static final Duration INDEX_SAVE_TIMEOUT = Duration.ofMinutes(1);
+    private static final Duration SNAPSHOT_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * How long a connection may take to send its first message. Later connections wait meanwhile.
      */
-    private static final Duration HELLO_LIMIT = Duration.ofSeconds(10);
+    private static final Duration HELLO_TIMEOUT = Duration.ofSeconds(10);
 
-    /** For tests: replaces the limit of the new process's start, in milliseconds. */
-    private static final String START_LIMIT_PROPERTY = "plinth.take-over.start-limit";
+    /** For tests: overrides the timeout for the new process's start, in milliseconds. */
+    private static final String START_TIMEOUT_PROPERTY = "plinth.take-over.start-limit";
 
     private static final Duration WAIT_STEP = Duration.ofMillis(100);
 
     /** How long a failed process may take to end. */
-    private static final Duration END_LIMIT = Duration.ofSeconds(30);
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * How long the old process waits before it ends. Ending keeps a core busy for a while, and the
@@ -67,11 +67,14 @@ public final class HandOver {
     /**
      * The new process, once it has asked this member to stop.
      *
-     * @param limit how long the new process may take to start
+     * @param startTimeout how long the new process may take to start
      * @param member this process's member, which is stopping
      */
     private record Successor(
-            TakeOverConnection link, OtherProcess process, Duration limit, OpenedMember member) {}
+            TakeOverConnection connection,
+            OtherProcess process,
+            Duration startTimeout,
+            OpenedMember member) {}
 
     private final SocketTable sockets;
     private final Lifecycle lifecycle;
@@ -92,16 +95,16 @@ public final class HandOver {
                     Thread.ofPlatform().daemon().name("hand-over").factory());
 
     // These two change only under this object's lock. The future completes when the member stops,
-    // or a new process has asked it to.
+    // or when a new process has asked the member to stop.
     private final CompletableFuture<Void> stopping = new CompletableFuture<>();
-    private final Set<TakeOverConnection> links = new HashSet<>();
+    private final Set<TakeOverConnection> connections = new HashSet<>();
 
     private volatile @Nullable ListeningSocket listener;
     private volatile @Nullable Successor successor;
     private volatile boolean isComplete;
 
     /** The sockets with which this process continues after a failed hand-over; otherwise null. */
-    private volatile @Nullable InheritedState leftOver;
+    private volatile @Nullable InheritedState fallbackState;
 
     public HandOver(SocketTable sockets, Lifecycle lifecycle, Clock clock, Log log) {
         this.sockets = sockets;
@@ -123,7 +126,9 @@ public final class HandOver {
         try {
             listener =
                     TakeOverListener.open(
-                            member.around().dir().root(), loops, link -> accepted(link, member));
+                            member.context().dir().root(),
+                            loops,
+                            connection -> onAccepted(connection, member));
         } catch (IOException e) {
             // No warning, because most members are never taken over.
             log.info(
@@ -133,19 +138,19 @@ public final class HandOver {
         }
     }
 
-    private synchronized void accepted(TakeOverConnection link, OpenedMember member) {
+    private synchronized void onAccepted(TakeOverConnection connection, OpenedMember member) {
         if (stopping.isDone()) {
-            link.close();
+            connection.close();
         } else {
-            links.add(link);
-            worker.execute(() -> serve(link, member));
+            connections.add(connection);
+            worker.execute(() -> serve(connection, member));
         }
     }
 
     private void stopListening() {
         synchronized (this) {
             stopping.complete(null);
-            links.forEach(TakeOverConnection::close);
+            connections.forEach(TakeOverConnection::close);
         }
         worker.close();
         ListeningSocket open = listener;
@@ -154,17 +159,17 @@ public final class HandOver {
         }
     }
 
-    private void serve(TakeOverConnection link, OpenedMember member) {
+    private void serve(TakeOverConnection connection, OpenedMember member) {
         try {
-            converse(link, member);
+            runProtocol(connection, member);
         } catch (EOFException _) {
             // The new process has ended, or has only connected for its checks before its warm-up.
         } catch (IOException e) {
             log.warn("hand-over: abandoned", "error", e.getMessage());
         } finally {
             synchronized (this) {
-                if (links.remove(link)) {
-                    link.close();
+                if (connections.remove(connection)) {
+                    connection.close();
                 }
             }
         }
@@ -174,20 +179,21 @@ public final class HandOver {
      * Runs the old process's part of the protocol in {@link TakeOverConnection}, up to the message
      * {@code switch}, after which the member stops.
      */
-    private void converse(TakeOverConnection link, OpenedMember member) throws IOException {
-        link.limitWaits(HELLO_LIMIT);
-        TakeOverMessage hello = link.receive();
-        hello.require(TakeOverConnection.HELLO);
-        Path dataDir = member.around().dir().root();
+    private void runProtocol(TakeOverConnection connection, OpenedMember member)
+            throws IOException {
+        connection.setTimeout(HELLO_TIMEOUT);
+        TakeOverMessage hello = connection.receive();
+        hello.requireVerb(TakeOverConnection.HELLO);
+        Path dataDir = member.context().dir().root();
         if (isUnlocked(dataDir)) {
-            link.send(
+            connection.send(
                     TakeOverMessage.of(
                             TakeOverConnection.REFUSED,
                             "reason",
                             "no take-over has locked " + dataDir));
             return;
         }
-        link.limitWaits(Polling.FOR_EVER);
+        connection.setTimeout(Polling.FOR_EVER);
         if (!List.of(hello.text("versions").split(",", -1)).contains(TakeOverConnection.VERSION)) {
             String reason =
                     "Plinth "
@@ -195,33 +201,33 @@ public final class HandOver {
                             + " only knows version "
                             + TakeOverConnection.VERSION
                             + " of the take-over; restart it instead";
-            link.send(TakeOverMessage.of(TakeOverConnection.REFUSED, "reason", reason));
+            connection.send(TakeOverMessage.of(TakeOverConnection.REFUSED, "reason", reason));
             return;
         }
-        List<ListeningSocket> offered = introduce(link, member);
-        link.receive().require(TakeOverConnection.PREPARE);
-        log.info("hand-over: preparing", "new-pid", link.peer().pid());
+        List<ListeningSocket> offered = offerSockets(connection, member);
+        connection.receive().requireVerb(TakeOverConnection.PREPARE);
+        log.info("hand-over: preparing", "new-pid", connection.peer().pid());
         shortenNextStart(member);
         List<ListeningSocket> wanted;
         try {
-            link.send(TakeOverMessage.of(TakeOverConnection.PREPARED));
-            wanted = awaitSwitch(link, offered);
+            connection.send(TakeOverMessage.of(TakeOverConnection.PREPARED));
+            wanted = awaitSwitch(connection, offered);
         } catch (EOFException e) {
             // serve() ignores an EOFException, but the end of the connection at this stage belongs
             // in the log.
             throw new IOException(e.getMessage(), e);
         }
-        if (tryMakeSuccessor(link, member)) {
-            log.info("hand-over: stopping", "new-pid", link.peer().pid());
-            sockets.keep(wanted);
+        if (tryMakeSuccessor(connection, member)) {
+            log.info("hand-over: stopping", "new-pid", connection.peer().pid());
+            sockets.keepForHandOver(wanted);
             // This stops the member. It starts again in this process only if the new process fails.
-            lifecycle.startAgain(/* isRepair= */ false);
+            lifecycle.requestRestart(/* isRepair= */ false);
         }
     }
 
     /**
-     * Whether no process holds the lock of the data directory, which {@link TakeOver} takes. That
-     * lock proves that the other process has access to the directory. Its user ID alone proves
+     * Whether no process holds the lock of the data directory. The new process must take that lock
+     * (see {@link TakeOver}) to prove that it has access to the directory. Its user ID alone proves
      * little, because root in any container on the host's network can connect.
      */
     private static boolean isUnlocked(Path dataDir) throws IOException {
@@ -229,8 +235,8 @@ public final class HandOver {
             try {
                 return directory.tryLock(LockKind.FLOCK_SHARED);
             } catch (IOException _) {
-                // The file system cannot lock the directory, so the new process cannot lock it
-                // either.
+                // This file system has no locks for directories. The new process could not take one
+                // either, so do not refuse it.
                 return false;
             }
         }
@@ -240,14 +246,18 @@ public final class HandOver {
      * Makes the process at this connection the successor. Returns false if the member is stopping
      * already.
      */
-    private synchronized boolean tryMakeSuccessor(TakeOverConnection link, OpenedMember member) {
+    private synchronized boolean tryMakeSuccessor(
+            TakeOverConnection connection, OpenedMember member) {
         if (!stopping.complete(null)) {
             return false;
         }
-        links.remove(link);
+        connections.remove(connection);
         successor =
                 new Successor(
-                        link, new OtherProcess(link.peer().pid()), startLimit(member), member);
+                        connection,
+                        new OtherProcess(connection.peer().pid()),
+                        startTimeout(member),
+                        member);
         return true;
     }
 
@@ -255,22 +265,22 @@ public final class HandOver {
      * How long the new process may take to start: a minute, and another for each GiB of the
      * database. A start may read, hash or defragment the whole database, and the disk may be slow.
      */
-    private static Duration startLimit(OpenedMember member) {
+    private static Duration startTimeout(OpenedMember member) {
         Duration limit = Duration.ofMinutes(1 + (member.backend().get().sizeBytes() >> 30));
-        return Duration.ofMillis(Long.getLong(START_LIMIT_PROPERTY, limit.toMillis()));
+        return Duration.ofMillis(Long.getLong(START_TIMEOUT_PROPERTY, limit.toMillis()));
     }
 
     /**
      * Describes this member to the new process, and sends it the listening sockets. Returns them in
      * the order in which they were sent.
      */
-    private List<ListeningSocket> introduce(TakeOverConnection link, OpenedMember member)
+    private List<ListeningSocket> offerSockets(TakeOverConnection connection, OpenedMember member)
             throws IOException {
         Map<ListeningSocket, SharedSocket> offered = sockets.all();
         for (SharedSocket socket : offered.values()) {
-            link.send(TakeOverMessage.offering(socket));
+            connection.send(TakeOverMessage.socketOffer(socket));
         }
-        link.send(
+        connection.send(
                 TakeOverMessage.of(
                         TakeOverConnection.MEMBER,
                         "version",
@@ -278,13 +288,13 @@ public final class HandOver {
                         "release",
                         Build.OWN.version(),
                         "wal",
-                        TakeOverConnection.identity(member.around().dir().wal())));
-        link.receive().require(TakeOverConnection.DESCRIPTORS);
+                        TakeOverConnection.directoryId(member.context().dir().wal())));
+        connection.receive().requireVerb(TakeOverConnection.DESCRIPTORS);
         for (Map.Entry<ListeningSocket, SharedSocket> each : offered.entrySet()) {
-            link.sendDescriptor(each.getValue().descriptor());
+            connection.sendDescriptor(each.getValue().descriptor());
             if (!each.getKey().channel().isOpen()) {
-                // The socket was closed meanwhile, so the number that was sent may have belonged to
-                // another file already.
+                // The socket was closed meanwhile, so the descriptor that was sent may have
+                // belonged to another file already.
                 throw new IOException("the port of a keyspace has just closed");
             }
         }
@@ -296,17 +306,17 @@ public final class HandOver {
      * dropped.
      */
     private static List<ListeningSocket> awaitSwitch(
-            TakeOverConnection link, List<ListeningSocket> offered) throws IOException {
+            TakeOverConnection connection, List<ListeningSocket> offered) throws IOException {
         List<ListeningSocket> wanted = new ArrayList<>(offered);
-        TakeOverMessage next = link.receive();
-        for (; next.is(TakeOverConnection.DROP); next = link.receive()) {
+        TakeOverMessage next = connection.receive();
+        for (; next.hasVerb(TakeOverConnection.DROP); next = connection.receive()) {
             long number = next.number("number");
             if (number < 0 || number >= offered.size()) {
                 throw new IOException("there is no socket number " + number);
             }
             wanted.remove(offered.get((int) number));
         }
-        next.require(TakeOverConnection.SWITCH);
+        next.requireVerb(TakeOverConnection.SWITCH);
         return wanted;
     }
 
@@ -326,19 +336,20 @@ public final class HandOver {
             var _ =
                     CompletableFuture.anyOf(saved, stopping)
                             .exceptionally(_ -> null)
-                            .completeOnTimeout(null, INDEX_LIMIT.toNanos(), TimeUnit.NANOSECONDS)
+                            .completeOnTimeout(
+                                    null, INDEX_SAVE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
                             .join();
         }
         long index = member.backend().get().durableConsistentIndex();
         WriteAheadLog wal = member.wal();
         if (wal != null && member.backend().get().damage() == null) {
-            // This takes a snapshot. Then wait until the log has its mark, where a start begins to
-            // read.
+            // shrink() takes a snapshot. Wait until the log has the snapshot mark, because the next
+            // start begins to read there.
             member.consensus().shrink(/* freesFiles= */ true);
             boolean _ =
                     Polling.until(
                             () -> wal.markIndex() >= index || stopping.isDone(),
-                            SNAPSHOT_LIMIT,
+                            SNAPSHOT_TIMEOUT,
                             clock);
         }
     }
@@ -354,10 +365,11 @@ public final class HandOver {
         }
         List<SharedSocket> kept = sockets.takeKept();
 
-        try (TakeOverConnection link = next.link()) {
+        try (TakeOverConnection connection = next.connection()) {
             WriteAheadLog wal = next.member().wal();
             ClosedLog closed = wal == null ? null : wal.closedLog().orElse(null);
-            link.send(TakeOverMessage.releasing(measuredPath(next.member()), closed));
+            connection.send(
+                    TakeOverMessage.filesReleased(measuredWritePath(next.member()), closed));
             awaitStart(next);
         } catch (IOException e) {
             log.warn(
@@ -366,8 +378,8 @@ public final class HandOver {
                     next.process().pid(),
                     "error",
                     e.getMessage());
-            boolean _ = next.process().awaitEnd(END_LIMIT, clock);
-            leftOver = InheritedState.of(kept, () -> InheritedState.ClosedFiles.UNKNOWN, log);
+            boolean _ = next.process().awaitEnd(EXIT_TIMEOUT, clock);
+            fallbackState = InheritedState.of(kept, () -> InheritedState.ClosedFiles.UNKNOWN, log);
             return;
         }
         isComplete = true;
@@ -385,16 +397,17 @@ public final class HandOver {
         // The wait is counted in short steps, so that a pause of this process does not use up the
         // limit. After such a pause, the new process may have been serving for a long time,
         // although its message has not been read yet.
-        next.link().limitWaits(WAIT_STEP);
-        for (Duration left = next.limit(); left.isPositive(); left = left.minus(WAIT_STEP)) {
+        next.connection().setTimeout(WAIT_STEP);
+        for (Duration left = next.startTimeout(); left.isPositive(); left = left.minus(WAIT_STEP)) {
             try {
-                next.link().receive().require(TakeOverConnection.STARTED);
+                next.connection().receive().requireVerb(TakeOverConnection.STARTED);
                 return;
             } catch (SocketTimeoutException _) {
-                // It may have time left.
+                // Only this step has timed out. The loop checks the whole limit.
             }
         }
-        String late = "it has not started within " + GoDuration.format(next.limit().toNanos());
+        String late =
+                "it has not started within " + GoDuration.format(next.startTimeout().toNanos());
         if (next.process().kill()) {
             throw new IOException(late + ", and was killed");
         }
@@ -404,16 +417,17 @@ public final class HandOver {
                 next.process().pid(),
                 "error",
                 late);
-        next.link().limitWaits(Polling.FOR_EVER);
-        next.link().receive().require(TakeOverConnection.STARTED);
+        next.connection().setTimeout(Polling.FOR_EVER);
+        next.connection().receive().requireVerb(TakeOverConnection.STARTED);
     }
 
     /**
-     * The way of writing the log that this member has chosen by measuring, which saves the new
-     * process that work. Null if a flag has set it, because the new process may not have that flag.
+     * Returns the log's write method if this member has chosen it by measuring, so that the new
+     * process need not measure again. Returns null if a flag has set it, because the new process
+     * may not have that flag.
      */
-    private static @Nullable WritePath measuredPath(OpenedMember member) {
-        ServerConfig.Storage flags = member.around().config().storage();
+    private static @Nullable WritePath measuredWritePath(OpenedMember member) {
+        ServerConfig.Storage flags = member.context().config().storage();
         WriteAheadLog wal = member.wal();
         boolean isMeasured = flags.walWritePath().equals("auto") && !flags.isUnsafeNoSync();
         return wal != null && isMeasured ? wal.writePath().path() : null;
@@ -424,9 +438,12 @@ public final class HandOver {
         return isComplete;
     }
 
-    /** What the next member of this process starts with. */
+    /**
+     * The sockets with which the member restarts in this process. There are none unless a hand-over
+     * has failed.
+     */
     public InheritedState forNextStart() {
-        InheritedState left = leftOver;
+        InheritedState left = fallbackState;
         return left == null ? InheritedState.none(log) : left;
     }
 }

@@ -8,27 +8,27 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a starting member inherits from the previous member on its data directory, which may still
- * be stopping.
+ * What a starting member inherits in a take-over, in which it replaces the old member on the same
+ * data directory. The old member may still be stopping.
  *
  * @param sockets the listening sockets that stay open
- * @param release waits until the previous member has closed its files
+ * @param filesClosedWait waits until the old member has closed its files
  */
-public record InheritedState(SocketTable sockets, Release release) {
+public record InheritedState(SocketTable sockets, FilesClosedWait filesClosedWait) {
     /**
      * What the old member knows about the files that it has closed.
      *
      * @param writePath the way of writing the log that the old member has chosen by measuring; null
      *     if unknown, as in any start that is not a take-over
-     * @param log where the old member has closed the log, which makes opening it faster; null if
-     *     the log must be opened as after any stop
+     * @param log the state in which the old member has closed the write-ahead log, which makes
+     *     opening it faster; null if the log must be opened as after any stop
      */
     public record ClosedFiles(@Nullable WritePath writePath, @Nullable ClosedLog log) {
         static final ClosedFiles UNKNOWN = new ClosedFiles(null, null);
     }
 
     /** Waits until the old member has closed its files. */
-    public interface Release {
+    public interface FilesClosedWait {
         /** Call this before any file is opened or changed. Later calls return at once. */
         ClosedFiles await() throws StartException;
     }
@@ -38,9 +38,9 @@ public record InheritedState(SocketTable sockets, Release release) {
         return of(List.of(), () -> ClosedFiles.UNKNOWN, log);
     }
 
-    static InheritedState of(List<SharedSocket> sockets, Release release, Log log) {
+    static InheritedState of(List<SharedSocket> sockets, FilesClosedWait filesClosedWait, Log log) {
         SocketTable table = new SocketTable(log);
         table.inherit(sockets);
-        return new InheritedState(table, release);
+        return new InheritedState(table, filesClosedWait);
     }
 }

@@ -29,7 +29,10 @@ final class OtherProcess {
     private final long pid;
     private final Path folder;
 
-    /** The handle knows when the process has started, so it never confuses it with a later one. */
+    /**
+     * The handle includes the start time of the process, so a later process with the same ID is not
+     * mistaken for it.
+     */
     private final Optional<ProcessHandle> handle;
 
     OtherProcess(long pid) {
@@ -48,7 +51,7 @@ final class OtherProcess {
     }
 
     /** The process that holds the exclusive {@code flock} of a file; null if none is visible. */
-    static @Nullable OtherProcess holderOf(Path file) throws IOException {
+    static @Nullable OtherProcess lockHolderOf(Path file) throws IOException {
         // A line looks like "1: FLOCK ADVISORY WRITE 4711 fe:00:1234 0 EOF". Only the inode is
         // compared, because on some file systems the device differs from the file's. The process
         // that took the lock may have passed it on, so each candidate is checked.
@@ -74,12 +77,12 @@ final class OtherProcess {
     }
 
     /** Whether the process has a segment of the write-ahead log in this directory open. */
-    boolean usesLog(Path walDir) {
+    boolean hasWalOpen(Path walDir) {
         for (Path descriptor : descriptors()) {
             // Only the file's name is taken from the descriptor, because its path may differ from
             // ours: the process may be in another mount namespace, and etcd opens the first segment
             // in a temporary folder.
-            Path name = Path.of(target(descriptor)).getFileName();
+            Path name = Path.of(linkTarget(descriptor)).getFileName();
             if (name != null
                     && name.toString().endsWith(".wal")
                     && isSameFile(descriptor, walDir.resolve(name))) {
@@ -90,8 +93,8 @@ final class OtherProcess {
     }
 
     /** The TCP ports on which the process listens. */
-    Set<Integer> ports() {
-        List<String> targets = descriptors().stream().map(OtherProcess::target).toList();
+    Set<Integer> listeningPorts() {
+        List<String> targets = descriptors().stream().map(OtherProcess::linkTarget).toList();
         Set<Integer> ports = new HashSet<>();
         for (String table : List.of("tcp", "tcp6")) {
             // The columns: sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode
@@ -108,20 +111,20 @@ final class OtherProcess {
     }
 
     /** The bytes of the process's memory that the kernel cannot take back, unlike cached files. */
-    long residentBytes() {
+    long unreclaimableBytes() {
         // Both values are in KiB.
-        return (Long.parseLong(status("RssAnon:", 1, "0"))
-                        + Long.parseLong(status("RssShmem:", 1, "0")))
+        return (Long.parseLong(statusWord("RssAnon:", 1, "0"))
+                        + Long.parseLong(statusWord("RssShmem:", 1, "0")))
                 << 10;
     }
 
     /** The effective user ID of the process; -1 if it has ended. */
     int user() {
-        return (int) Long.parseLong(status("Uid:", 2, "-1"));
+        return (int) Long.parseLong(statusWord("Uid:", 2, "-1"));
     }
 
     String name() {
-        return status("Name:", 1, "unknown");
+        return statusWord("Name:", 1, "unknown");
     }
 
     /** Sends SIGTERM. Returns false if that is not allowed. */
@@ -139,7 +142,7 @@ final class OtherProcess {
      * still hold locks and ports, although {@code /proc} shows none of its files.
      */
     boolean isEnding() {
-        return status("VmSize:", 1, "").isEmpty() || hasEnded();
+        return statusWord("VmSize:", 1, "").isEmpty() || hasEnded();
     }
 
     /**
@@ -148,7 +151,8 @@ final class OtherProcess {
      */
     boolean hasEnded() {
         return !handle.map(ProcessHandle::isAlive).orElse(false)
-                || (status("State:", 1, "Z").equals("Z") && status("Threads:", 1, "1").equals("1"));
+                || (statusWord("State:", 1, "Z").equals("Z")
+                        && statusWord("Threads:", 1, "1").equals("1"));
     }
 
     /** Waits until the process has ended. Returns false if the time is over first. */
@@ -157,10 +161,10 @@ final class OtherProcess {
     }
 
     /**
-     * Returns one word of the line in {@code /proc/PID/status} that begins with {@code key}, which
-     * is column 0. Returns {@code otherwise} if there is none.
+     * Finds the line of {@code /proc/PID/status} that begins with {@code key}, and returns its word
+     * in {@code column}. The key is column 0. Returns {@code otherwise} if there is no such word.
      */
-    private String status(String key, int column, String otherwise) {
+    private String statusWord(String key, int column, String otherwise) {
         return lines(folder.resolve("status")).stream()
                 .map(OtherProcess::words)
                 .filter(words -> words[0].equals(key) && words.length > column)
@@ -177,7 +181,7 @@ final class OtherProcess {
         }
     }
 
-    private static String target(Path descriptor) {
+    private static String linkTarget(Path descriptor) {
         try {
             return Files.readSymbolicLink(descriptor).toString();
         } catch (IOException _) {

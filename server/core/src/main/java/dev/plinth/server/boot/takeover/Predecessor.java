@@ -18,21 +18,21 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The old process in a take-over, as the new one sees it: the process that runs the member of a
- * data directory.
+ * The old process in a take-over, in which a new process replaces the one that runs a member. The
+ * new process uses this record to talk to the old one.
  *
  * @param program its name, for the log
- * @param link the connection to it; null if it cannot hand over its sockets, for example because it
- *     is etcd
+ * @param connection the connection to it; null if it cannot hand over its sockets, for example
+ *     because it is etcd
  * @param sockets the listening sockets that it has offered. Closing this record closes them
  */
 record Predecessor(
         OtherProcess process,
         String program,
-        @Nullable TakeOverConnection link,
+        @Nullable TakeOverConnection connection,
         List<SharedSocket> sockets)
         implements AutoCloseable {
-    private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(30);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * Finds the process that has the data open. Returns null if there is none.
@@ -43,40 +43,44 @@ record Predecessor(
         if (!dir.hasDatabase()) {
             return null;
         }
-        Predecessor found = bySocket(dir);
-        return found != null ? found : byLock(dir);
+        Predecessor found = findBySocket(dir);
+        return found != null ? found : findByLock(dir);
     }
 
     /** Finds a Plinth process by connecting to its take-over socket; null if none responds. */
-    private static @Nullable Predecessor bySocket(DataDir dir) throws IOException, StartException {
-        TakeOverConnection link = TakeOverConnection.connect(dir.root());
-        if (link == null) {
+    private static @Nullable Predecessor findBySocket(DataDir dir)
+            throws IOException, StartException {
+        TakeOverConnection connection = TakeOverConnection.connect(dir.root());
+        if (connection == null) {
             return null;
         }
-        link.limitWaits(RESPONSE_LIMIT);
+        connection.setTimeout(RESPONSE_TIMEOUT);
         List<SharedSocket> sockets = new ArrayList<>();
         Predecessor found = null;
         try {
-            PeerCredentials peer = link.peer();
-            // Any user can listen on an abstract socket of that name, so trust the listener only if
-            // it runs as root, as the directory's owner or as this process's user.
+            PeerCredentials peer = connection.peer();
+            // Any user can listen on the take-over socket's abstract address. So trust the listener
+            // only if it runs as root, as the directory's owner or as this process's user.
             if (peer.uid() == 0
-                    || Preconditions.mayTakeOver(
+                    || TakeOverChecks.mayTakeOver(
                             peer.uid(),
                             TakeOverConnection.ownerOf(dir.root()),
                             OtherProcess.ownUser())) {
-                requireOwner(dir, peer.uid());
-                String release = greet(link, dir, sockets);
+                requirePermittedUser(dir, peer.uid());
+                String release = greet(connection, dir, sockets);
                 found =
                         new Predecessor(
-                                new OtherProcess(peer.pid()), "Plinth " + release, link, sockets);
+                                new OtherProcess(peer.pid()),
+                                "Plinth " + release,
+                                connection,
+                                sockets);
             }
         } catch (EOFException _) {
             // The old process is stopping.
         } finally {
             if (found == null) {
                 sockets.forEach(SharedSocket::close);
-                link.close();
+                connection.close();
             }
         }
         return found;
@@ -86,36 +90,38 @@ record Predecessor(
      * Greets the old process, and adds the sockets that it offers to {@code sockets}. Returns its
      * version of Plinth.
      */
-    private static String greet(TakeOverConnection link, DataDir dir, List<SharedSocket> sockets)
+    private static String greet(
+            TakeOverConnection connection, DataDir dir, List<SharedSocket> sockets)
             throws IOException, StartException {
-        link.send(
+        connection.send(
                 TakeOverMessage.of(
                         TakeOverConnection.HELLO, "versions", TakeOverConnection.VERSION));
         List<SharedSocket> offered = new ArrayList<>();
-        TakeOverMessage next = link.receive();
-        for (; next.is(TakeOverConnection.SOCKET); next = link.receive()) {
+        TakeOverMessage next = connection.receive();
+        for (; next.hasVerb(TakeOverConnection.SOCKET); next = connection.receive()) {
             offered.add(next.socket());
         }
-        next.require(TakeOverConnection.MEMBER);
+        next.requireVerb(TakeOverConnection.MEMBER);
         if (!Files.exists(dir.wal())
-                || !next.text("wal").equals(TakeOverConnection.identity(dir.wal()))) {
+                || !next.text("wal").equals(TakeOverConnection.directoryId(dir.wal()))) {
             throw new StartException(
                     "the running member does not have its log in "
                             + dir.wal()
                             + "; check --wal-dir");
         }
         // The descriptors arrive in the order of the offers.
-        link.receiveDescriptors(
+        connection.receiveDescriptors(
                 offered.size(),
-                descriptor -> sockets.add(offered.get(sockets.size()).with(descriptor)));
+                descriptor -> sockets.add(offered.get(sockets.size()).withDescriptor(descriptor)));
         return next.text("release");
     }
 
     /**
      * Finds any other process, such as etcd, by its lock of the database; null if there is none.
      */
-    private static @Nullable Predecessor byLock(DataDir dir) throws IOException, StartException {
-        OtherProcess holder = OtherProcess.holderOf(dir.database());
+    private static @Nullable Predecessor findByLock(DataDir dir)
+            throws IOException, StartException {
+        OtherProcess holder = OtherProcess.lockHolderOf(dir.database());
         if (holder == null) {
             try (DiskFile database =
                     new LinuxDisk().open(dir.database(), /* mode= */ 0, OpenFlag.READ)) {
@@ -127,20 +133,21 @@ record Predecessor(
                     dir.database()
                             + " is locked by a process that this one cannot see; run this command as the same user and in the same container, or stop that process");
         }
-        boolean usesLog = holder.usesLog(dir.wal());
+        boolean usesLog = holder.hasWalOpen(dir.wal());
         int user = holder.user();
         if (usesLog && user != -1) {
-            requireOwner(dir, user);
-            return new Predecessor(holder, holder.name(), /* link= */ null, new ArrayList<>());
+            requirePermittedUser(dir, user);
+            return new Predecessor(
+                    holder, holder.name(), /* connection= */ null, new ArrayList<>());
         }
         throw new StartException(
                 "process %s (%s) has locked %s, but has no log open in %s; check --wal-dir, or wait if it is starting, stopping or a tool"
                         .formatted(holder.pid(), holder.name(), dir.database(), dir.wal()));
     }
 
-    private static void requireOwner(DataDir dir, int runningUser)
+    private static void requirePermittedUser(DataDir dir, int runningUser)
             throws IOException, StartException {
-        if (!Preconditions.mayTakeOver(
+        if (!TakeOverChecks.mayTakeOver(
                 OtherProcess.ownUser(), TakeOverConnection.ownerOf(dir.root()), runningUser)) {
             throw new StartException(
                     "only the owner of %s may take over; run this command as the user %s"
@@ -150,8 +157,8 @@ record Predecessor(
 
     /** The TCP ports on which the old process listens. */
     Set<Integer> ports() {
-        return link == null
-                ? process.ports()
+        return connection == null
+                ? process.listeningPorts()
                 : sockets.stream()
                         .map(socket -> socket.address().port())
                         .collect(Collectors.toSet());
@@ -167,8 +174,8 @@ record Predecessor(
     @Override
     public void close() {
         takeSockets().forEach(SharedSocket::close);
-        if (link != null) {
-            link.close();
+        if (connection != null) {
+            connection.close();
         }
     }
 }

@@ -1,6 +1,6 @@
 package dev.plinth.server.boot.takeover;
 
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.config.ListenUrl;
 import io.netty.channel.unix.FileDescriptor;
 import java.io.IOException;
@@ -10,9 +10,9 @@ import java.nio.file.Path;
 /**
  * A listening socket that a take-over passes from the old process to the new one.
  *
- * @param isOfKeyspace whether it is the port of a keyspace, and not one that a flag names
- * @param descriptor the file descriptor; {@link #NO_DESCRIPTOR} before it has arrived from the old
- *     process, and without the epoll transport
+ * @param isOfKeyspace whether it is the port of a keyspace, and not a port from the member's flags
+ * @param descriptor the file descriptor; {@link #NO_DESCRIPTOR} if it has not arrived from the old
+ *     process yet, or if the member does not use the epoll transport
  */
 record SharedSocket(Address address, boolean isOfKeyspace, int descriptor) {
     static final int NO_DESCRIPTOR = -1;
@@ -28,7 +28,7 @@ record SharedSocket(Address address, boolean isOfKeyspace, int descriptor) {
             return new Address(
                     url.isUnix()
                             ? Path.of(url.host()).toAbsolutePath().toString()
-                            : PortCheck.address(url).getAddress().getHostAddress(),
+                            : ListenAddresses.address(url).getAddress().getHostAddress(),
                     url.port());
         }
 
@@ -38,7 +38,7 @@ record SharedSocket(Address address, boolean isOfKeyspace, int descriptor) {
         }
     }
 
-    SharedSocket with(int newDescriptor) {
+    SharedSocket withDescriptor(int newDescriptor) {
         return new SharedSocket(address, isOfKeyspace, newDescriptor);
     }
 

@@ -1,6 +1,6 @@
 package dev.plinth.server.boot.takeover;
 
-import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.observability.Log;
@@ -17,9 +17,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All listening sockets of a member. It binds each socket, or reuses one with the same address that
- * was inherited from the old process in a take-over. When a new process takes over from this one (a
- * <em>hand-over</em>), it keeps the sockets open after the member has stopped. Any thread.
+ * All listening sockets of a member. The table binds each socket, unless this process has inherited
+ * one with the same address from the old process in a take-over. In a <em>hand-over</em>, a new
+ * process takes over from this one. The table then keeps the sockets open after the member has
+ * stopped. Any thread.
  */
 public final class SocketTable {
     /** Who connects to a socket. */
@@ -36,10 +37,10 @@ public final class SocketTable {
     private final List<SharedSocket> unclaimed = new ArrayList<>();
 
     /** The sockets in use, each with its description for a hand-over. Guarded by this. */
-    private final Map<ListeningSocket, SharedSocket> open = new LinkedHashMap<>();
+    private final Map<ListeningSocket, SharedSocket> openSockets = new LinkedHashMap<>();
 
     /** The sockets that the next process wants; null unless the member stops for a hand-over. */
-    private volatile @Nullable Set<ListeningSocket> kept;
+    private volatile @Nullable Set<ListeningSocket> keptForHandOver;
 
     public SocketTable(Log log) {
         this.log = log;
@@ -50,11 +51,11 @@ public final class SocketTable {
     }
 
     /** The URLs for which no socket was inherited. */
-    public synchronized List<ListenUrl> toBind(List<ListenUrl> urls) {
-        return urls.stream().filter(url -> inherited(url) == null).toList();
+    public synchronized List<ListenUrl> urlsToBind(List<ListenUrl> urls) {
+        return urls.stream().filter(url -> findInherited(url) == null).toList();
     }
 
-    private @Nullable SharedSocket inherited(ListenUrl url) {
+    private @Nullable SharedSocket findInherited(ListenUrl url) {
         try {
             for (SharedSocket socket : unclaimed) {
                 if (socket.address().equals(SharedSocket.Address.of(url))) {
@@ -71,7 +72,7 @@ public final class SocketTable {
      * Takes the URL's inherited socket out of {@code unclaimed}; null if there is no usable one.
      */
     private synchronized @Nullable SharedSocket claim(ListenUrl url) {
-        SharedSocket socket = inherited(url);
+        SharedSocket socket = findInherited(url);
         unclaimed.remove(socket);
         if (socket != null && !socket.address().isReachable()) {
             socket.close();
@@ -89,13 +90,13 @@ public final class SocketTable {
         SharedSocket inherited = claim(url);
         ListeningSocket socket =
                 inherited == null
-                        ? bind(PortCheck.address(url, loops), use, loops)
+                        ? bind(ListenAddresses.prepareAddress(url, loops), use, loops)
                         : loops.adopt(inherited.descriptor(), url.isUnix(), use == Use.PEERS);
         int descriptor = socket.descriptor().orElse(SharedSocket.NO_DESCRIPTOR);
         add(socket, new SharedSocket(address, use == Use.KEYSPACE, descriptor));
-        // The file is removed as soon as the socket closes. Later, the file might already belong to
-        // the member's next process.
-        var _ = socket.channel().closeFuture().addListener(_ -> closed(socket, url));
+        // Remove a Unix socket's file as soon as the socket closes. Later, the file might already
+        // belong to the member's next process.
+        var _ = socket.channel().closeFuture().addListener(_ -> onClosed(socket, url));
         return socket;
     }
 
@@ -111,14 +112,14 @@ public final class SocketTable {
     }
 
     private synchronized void add(ListeningSocket socket, SharedSocket shared) {
-        open.put(socket, shared);
+        openSockets.put(socket, shared);
     }
 
-    private void closed(ListeningSocket socket, ListenUrl url) {
+    private void onClosed(ListeningSocket socket, ListenUrl url) {
         synchronized (this) {
-            open.remove(socket);
+            openSockets.remove(socket);
         }
-        PortCheck.removeSocket(url, log);
+        ListenAddresses.removeSocket(url, log);
     }
 
     /** Closes the inherited sockets that nothing has asked for. */
@@ -128,28 +129,28 @@ public final class SocketTable {
     }
 
     synchronized Map<ListeningSocket, SharedSocket> all() {
-        return new LinkedHashMap<>(open);
+        return new LinkedHashMap<>(openSockets);
     }
 
     /**
      * Notes that the member is about to stop for a hand-over, and that these sockets must stay
      * open.
      */
-    void keep(List<ListeningSocket> sockets) {
-        kept = Set.copyOf(sockets);
+    void keepForHandOver(List<ListeningSocket> sockets) {
+        keptForHandOver = Set.copyOf(sockets);
     }
 
     /** Whether the member stops because a new process takes over. */
-    public boolean isHandedOver() {
-        return kept != null;
+    public boolean isHandingOver() {
+        return keptForHandOver != null;
     }
 
     /**
-     * Stops accepting on all sockets. Those given to {@link #keep} stay open, so new connections
-     * wait in the kernel. The other sockets are closed.
+     * Stops accepting on all sockets. Those given to {@link #keepForHandOver} stay open, so new
+     * connections wait in the kernel. The other sockets are closed.
      */
     public void stopAccepting() {
-        Set<ListeningSocket> wanted = Objects.requireNonNull(kept);
+        Set<ListeningSocket> wanted = Objects.requireNonNull(keptForHandOver);
         for (ListeningSocket socket : all().keySet()) {
             if (wanted.contains(socket)) {
                 socket.detach();
@@ -165,12 +166,12 @@ public final class SocketTable {
      */
     synchronized List<SharedSocket> takeKept() {
         List<SharedSocket> sockets = new ArrayList<>();
-        open.forEach((socket, shared) -> {
+        openSockets.forEach((socket, shared) -> {
             if (socket.channel().isOpen()) {
                 sockets.add(shared);
             }
         });
-        open.clear();
+        openSockets.clear();
         return sockets;
     }
 }

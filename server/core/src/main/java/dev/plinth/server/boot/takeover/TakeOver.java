@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
  * does everything that can fail or take long while the old process still serves. Then it makes the
  * old process stop, and starts the member with the sockets and files that the old process leaves.
  *
- * <p>The locks of the database and of the log keep two processes from writing, as at any start. The
- * lock of the data directory keeps two take-overs apart, and the old process hands over only while
- * it is held.
+ * <p>The locks of the database and of the log keep two processes from writing, as at any start. A
+ * third lock, on the data directory, prevents two take-overs at the same time. The old process
+ * hands over only while that lock is held.
  */
 public final class TakeOver {
     /** For tests: the step after which this process waits until the old one has ended. */
@@ -50,7 +50,7 @@ public final class TakeOver {
      * How long the new member may take to begin serving before the take-over counts as complete
      * anyway. A member without a quorum does not serve, whichever process runs it.
      */
-    private static final long SERVING_SECONDS = 2;
+    private static final long SERVING_WAIT_SECONDS = 2;
 
     private final ServerConfig config;
     private final DataDir dir;
@@ -91,8 +91,8 @@ public final class TakeOver {
     }
 
     /**
-     * Makes the process that has the data open stop, and returns what the member inherits from it.
-     * This returns as soon as that process is stopping, or if there is none.
+     * Tells the old process, which has the data open, to stop. Returns what the new member inherits
+     * from it, as soon as the old process is stopping. Returns at once if there is no old process.
      *
      * @param warmUp runs if there is a process to replace, while that process still serves
      * @throws StartException if the take-over is refused, so that the old process keeps running
@@ -104,7 +104,7 @@ public final class TakeOver {
             try (Predecessor old = Predecessor.find(dir)) {
                 requireMainProcess(old);
                 if (old == null) {
-                    return nobodyThere();
+                    return noPredecessor();
                 }
                 log.info(
                         "take-over: found the running member",
@@ -112,11 +112,12 @@ public final class TakeOver {
                         old.process().pid(),
                         "program",
                         old.program());
-                Preconditions.checkMemory(old.process().residentBytes(), MemberCore.memoryBytes());
-                check(old);
+                TakeOverChecks.checkMemory(
+                        old.process().unreclaimableBytes(), MemberCore.systemMemoryBytes());
+                checkFilesAndPorts(old);
                 process = old.process();
             }
-            reached("checked", process);
+            reachStep("checked", process);
             warmUp.run();
             return replace(process);
         } catch (IOException e) {
@@ -164,15 +165,15 @@ public final class TakeOver {
         }
     }
 
-    private InheritedState nobodyThere() {
+    private InheritedState noPredecessor() {
         log.info("take-over: no process has the data open; starting as usual");
         unlockDirectory();
         return InheritedState.none(log);
     }
 
-    private void check(Predecessor old) throws StartException {
-        Preconditions.checkFiles(config, dir, clock);
-        Preconditions.checkPorts(config.listeners(), old.ports());
+    private void checkFilesAndPorts(Predecessor old) throws StartException {
+        TakeOverChecks.checkFiles(config, dir, clock);
+        TakeOverChecks.checkPorts(config.listeners(), old.ports());
     }
 
     /**
@@ -191,7 +192,7 @@ public final class TakeOver {
             }
         }
         // A process that is exiting still holds its locks and ports for a moment. Wait for its end,
-        // so that they neither refuse the take-over nor fail the start.
+        // or else the checks or the start would fail on them.
         boolean _ = known.awaitEnd(END_LIMIT, clock);
         return findAndCheck();
     }
@@ -200,7 +201,7 @@ public final class TakeOver {
         Predecessor old = Predecessor.find(dir);
         if (old != null) {
             try {
-                check(old);
+                checkFilesAndPorts(old);
             } catch (StartException e) {
                 old.close();
                 throw e;
@@ -212,16 +213,17 @@ public final class TakeOver {
     private InheritedState replace(OtherProcess known) throws IOException, StartException {
         Predecessor old = findAgain(known);
         if (old == null) {
-            return nobodyThere();
+            return noPredecessor();
         }
         try {
             // Collect the warm-up's garbage now, so that no collection pauses the start.
             System.gc();
-            reached("warm", old.process());
-            TakeOverConnection link = old.link();
-            InheritedState left = link == null ? terminate(old) : switchWith(old, link);
+            reachStep("warm", old.process());
+            TakeOverConnection connection = old.connection();
+            InheritedState inherited =
+                    connection == null ? terminate(old) : requestHandOver(old, connection);
             replaced = old;
-            return left;
+            return inherited;
         } catch (IOException | StartException e) {
             old.close();
             throw e;
@@ -243,7 +245,7 @@ public final class TakeOver {
             throw new StartException("this process may not send SIGTERM to process " + pid);
         }
         boolean _ = old.process().awaitEnd(Polling.FOR_EVER, clock);
-        reached("released", old.process());
+        reachStep("released", old.process());
         return InheritedState.none(log);
     }
 
@@ -251,14 +253,14 @@ public final class TakeOver {
      * Tells the old process to prepare and then to stop. Keeps those of its sockets that the new
      * member will use, and drops the others.
      */
-    private InheritedState switchWith(Predecessor old, TakeOverConnection link)
+    private InheritedState requestHandOver(Predecessor old, TakeOverConnection connection)
             throws IOException, StartException {
         List<SharedSocket> wanted = new ArrayList<>();
         List<TakeOverMessage> drops = new ArrayList<>();
         List<SharedSocket> offered = old.takeSockets();
         for (int number = 0; number < offered.size(); number++) {
             SharedSocket socket = offered.get(number);
-            if (Preconditions.isWanted(socket, config.listeners())) {
+            if (TakeOverChecks.willReuseSocket(socket, config.listeners())) {
                 wanted.add(socket);
             } else {
                 socket.close();
@@ -267,42 +269,42 @@ public final class TakeOver {
         }
 
         try {
-            link.limitWaits(PREPARE_LIMIT);
-            link.send(TakeOverMessage.of(TakeOverConnection.PREPARE));
-            link.receive().require(TakeOverConnection.PREPARED);
-            reached("prepared", old.process());
+            connection.setTimeout(PREPARE_LIMIT);
+            connection.send(TakeOverMessage.of(TakeOverConnection.PREPARE));
+            connection.receive().requireVerb(TakeOverConnection.PREPARED);
+            reachStep("prepared", old.process());
             // From here on the take-over cannot be abandoned, so wait however long the old process
             // needs to close its files.
-            link.limitWaits(Polling.FOR_EVER);
+            connection.setTimeout(Polling.FOR_EVER);
             for (TakeOverMessage drop : drops) {
-                link.send(drop);
+                connection.send(drop);
             }
             switchNanos = clock.monotonicNanos();
-            link.send(TakeOverMessage.of(TakeOverConnection.SWITCH));
-            reached("switching", old.process());
+            connection.send(TakeOverMessage.of(TakeOverConnection.SWITCH));
+            reachStep("switching", old.process());
         } catch (EOFException _) {
-            closedFiles = awaitEnd(old);
+            closedFiles = awaitEndAfterDisconnect(old);
         }
         if (!drops.isEmpty()) {
             // A dropped socket may occupy the port of a new one, so wait until the old member has
             // stopped.
-            var _ = awaitRelease(old, link);
+            var _ = awaitRelease(old, connection);
         }
         // The member sets up its sockets and reads its certificates while the old one stops.
-        return InheritedState.of(wanted, () -> awaitRelease(old, link), log);
+        return InheritedState.of(wanted, () -> awaitRelease(old, connection), log);
     }
 
     /** Waits until the old process has closed its files. Later calls return at once. */
-    private ClosedFiles awaitRelease(Predecessor old, TakeOverConnection link)
+    private ClosedFiles awaitRelease(Predecessor old, TakeOverConnection connection)
             throws StartException {
         if (closedFiles == null) {
             try {
-                TakeOverMessage released = link.receive();
-                released.require(TakeOverConnection.RELEASED);
+                TakeOverMessage released = connection.receive();
+                released.requireVerb(TakeOverConnection.RELEASED);
                 closedFiles = new ClosedFiles(released.writePath(), released.closedLog());
-                reached("released", old.process());
+                reachStep("released", old.process());
             } catch (EOFException _) {
-                closedFiles = awaitEnd(old);
+                closedFiles = awaitEndAfterDisconnect(old);
             } catch (IOException e) {
                 throw new StartException(String.valueOf(e.getMessage()), e);
             }
@@ -310,21 +312,21 @@ public final class TakeOver {
         return closedFiles;
     }
 
-    private ClosedFiles awaitEnd(Predecessor old) throws StartException {
+    private ClosedFiles awaitEndAfterDisconnect(Predecessor old) throws StartException {
         log.warn("take-over: lost the connection to the old process; waiting for its end");
         if (!old.process().awaitEnd(END_LIMIT, clock)) {
             throw new StartException(
                     "the running process has abandoned the hand-over; see its log");
         }
         switchNanos = clock.monotonicNanos();
-        reached("released", old.process());
+        reachStep("released", old.process());
         return ClosedFiles.UNKNOWN;
     }
 
     /**
      * Call this when the member has started; it does not block. It lets the old process end once
-     * this member serves, or after {@link #SERVING_SECONDS}, but not if {@code serving} fails
-     * before that.
+     * this member serves, or after {@link #SERVING_WAIT_SECONDS} at the latest. If {@code serving}
+     * fails first, the old process is not told to end.
      */
     public void memberStarted(CompletableFuture<Void> serving) {
         Predecessor old = replaced;
@@ -332,7 +334,7 @@ public final class TakeOver {
         if (old != null) {
             var _ =
                     serving.copy()
-                            .completeOnTimeout(null, SERVING_SECONDS, TimeUnit.SECONDS)
+                            .completeOnTimeout(null, SERVING_WAIT_SECONDS, TimeUnit.SECONDS)
                             .thenRunAsync(
                                     () -> complete(old),
                                     task ->
@@ -345,12 +347,12 @@ public final class TakeOver {
 
     private void complete(Predecessor old) {
         long tookNanos = clock.monotonicNanos() - switchNanos;
-        reached("started", old.process());
-        TakeOverConnection link = old.link();
+        reachStep("started", old.process());
+        TakeOverConnection connection = old.connection();
         try (old) {
-            if (link != null) {
+            if (connection != null) {
                 SystemdNotifier.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
-                link.send(TakeOverMessage.of(TakeOverConnection.STARTED));
+                connection.send(TakeOverMessage.of(TakeOverConnection.STARTED));
             }
         } catch (IOException _) {
             // The old process has ended already.
@@ -365,7 +367,7 @@ public final class TakeOver {
     }
 
     /** Logs a step of the take-over, and pauses there if a test asks for that. */
-    private void reached(String step, OtherProcess old) {
+    private void reachStep(String step, OtherProcess old) {
         log.info("take-over: " + step);
         if (step.equals(System.getProperty(HOLD_PROPERTY))) {
             boolean _ = old.awaitEnd(Polling.FOR_EVER, clock);

@@ -58,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  * fields.
  *
  * <p>The calls block. They throw {@link EOFException} once the connection has ended, and {@link
- * SocketTimeoutException} after their limit. One thread at a time may use the connection, but any
+ * SocketTimeoutException} after the timeout. One thread at a time may use the connection, but any
  * thread may close it.
  */
 final class TakeOverConnection implements AutoCloseable {
@@ -87,7 +87,7 @@ final class TakeOverConnection implements AutoCloseable {
     /** What has arrived: lines, descriptors, and {@link #END} once the connection is closed. */
     private final BlockingQueue<Object> received = new LinkedBlockingQueue<>();
 
-    private Duration limit = Polling.FOR_EVER;
+    private Duration timeout = Polling.FOR_EVER;
 
     private TakeOverConnection(EpollDomainSocketChannel channel, Runnable afterClose)
             throws IOException {
@@ -134,14 +134,14 @@ final class TakeOverConnection implements AutoCloseable {
      * could be too long.
      */
     static DomainSocketAddress addressFor(Path dataDir) throws IOException {
-        return new DomainSocketAddress("\0plinth/take-over/" + identity(dataDir));
+        return new DomainSocketAddress("\0plinth/take-over/" + directoryId(dataDir));
     }
 
     /**
      * Identifies a directory by its device and inode. These are the same for all its paths, also in
      * another mount namespace.
      */
-    static String identity(Path directory) throws IOException {
+    static String directoryId(Path directory) throws IOException {
         FileStatus status = new LinuxDisk().status(directory);
         return String.join(
                 ":",
@@ -163,8 +163,8 @@ final class TakeOverConnection implements AutoCloseable {
     }
 
     /** Sets how long each later call waits for the other process. */
-    void limitWaits(Duration newLimit) {
-        limit = newLimit;
+    void setTimeout(Duration newTimeout) {
+        timeout = newTimeout;
     }
 
     void send(TakeOverMessage message) throws IOException {
@@ -178,11 +178,11 @@ final class TakeOverConnection implements AutoCloseable {
 
     private void write(Object item) throws IOException {
         ChannelFuture written = channel.writeAndFlush(item);
-        if (!written.awaitUninterruptibly(limit.toNanos(), TimeUnit.NANOSECONDS)) {
-            throw silent();
+        if (!written.awaitUninterruptibly(timeout.toNanos(), TimeUnit.NANOSECONDS)) {
+            throw timeoutError();
         }
         if (!written.isSuccess()) {
-            throw ended();
+            throw closedError();
         }
     }
 
@@ -195,8 +195,8 @@ final class TakeOverConnection implements AutoCloseable {
      * must close it.
      */
     void receiveDescriptors(int count, IntConsumer receiver) throws IOException {
-        // Netty reads either bytes or descriptors, so the other side sends descriptors only after
-        // this request, and no more lines until the next one.
+        // Netty reads either bytes or descriptors. So the other side sends descriptors only after
+        // this request, and sends no line until it gets the next request.
         channel.config().setReadMode(DomainSocketReadMode.FILE_DESCRIPTORS);
         send(TakeOverMessage.of(DESCRIPTORS));
         for (int i = 0; i < count; i++) {
@@ -208,27 +208,27 @@ final class TakeOverConnection implements AutoCloseable {
     private <T> T next(Class<T> kind) throws IOException {
         Object item;
         try {
-            item = received.poll(limit.toNanos(), TimeUnit.NANOSECONDS);
+            item = received.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted");
         }
         if (item == null) {
-            throw silent();
+            throw timeoutError();
         }
         if (!kind.isInstance(item)) {
             // The item is END, or breaks the protocol. Leave an END for the next call.
             received.add(END);
-            throw ended();
+            throw closedError();
         }
         return kind.cast(item);
     }
 
-    private static SocketTimeoutException silent() {
+    private static SocketTimeoutException timeoutError() {
         return new SocketTimeoutException("the other process does not respond");
     }
 
-    private static EOFException ended() {
+    private static EOFException closedError() {
         return new EOFException("the other process has closed the connection");
     }
 

@@ -20,25 +20,26 @@ final class TakeOverListener {
     /**
      * Begins to listen, until the result is closed.
      *
-     * @param onLink gets each accepted connection, on an event loop
+     * @param onConnection gets each accepted connection, on an event loop
      */
     static ListeningSocket open(
-            Path dataDir, SocketLoops loops, Consumer<TakeOverConnection> onLink)
+            Path dataDir, SocketLoops loops, Consumer<TakeOverConnection> onConnection)
             throws IOException {
         if (!loops.isNative()) {
             throw new IOException("that needs the epoll transport");
         }
-        int owner = TakeOverConnection.ownerOf(dataDir);
-        int self = OtherProcess.ownUser();
+        int dataOwnerUid = TakeOverConnection.ownerOf(dataDir);
+        int ownUid = OtherProcess.ownUser();
         ListeningSocket socket =
                 ListeningSocket.bind(
                         new ServerBootstrap()
                                 .group(loops.peerLoop())
                                 .channel(EpollServerDomainSocketChannel.class),
                         TakeOverConnection.addressFor(dataDir));
-        socket.accept(connection -> {
-            if (Preconditions.mayTakeOver(userOf(connection), owner, self)) {
-                onLink.accept(TakeOverConnection.accepted((EpollDomainSocketChannel) connection));
+        socket.startAccepting(connection -> {
+            if (TakeOverChecks.mayTakeOver(userOf(connection), dataOwnerUid, ownUid)) {
+                onConnection.accept(
+                        TakeOverConnection.accepted((EpollDomainSocketChannel) connection));
             } else {
                 // Refuse it without using a thread or logging a line, because any user can connect.
                 var _ = connection.close();

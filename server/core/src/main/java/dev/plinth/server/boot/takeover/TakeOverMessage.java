@@ -14,7 +14,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message on a {@link TakeOverConnection}: a word, and then pairs like {@code key=value}, with
+ * A message on a {@link TakeOverConnection}: a verb, and then pairs like {@code key=value}, with
  * spaces between them. The values are encoded as in a URL.
  */
 record TakeOverMessage(String verb, Map<String, String> fields) {
@@ -27,7 +27,7 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
     }
 
     /** Creates the message in which the old process offers one of its listening sockets. */
-    static TakeOverMessage offering(SharedSocket socket) {
+    static TakeOverMessage socketOffer(SharedSocket socket) {
         return of(
                 TakeOverConnection.SOCKET,
                 "host",
@@ -50,10 +50,10 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
      * Creates the message in which the old process reports that it has closed its files. It may add
      * how it has written the log, and where the log ends.
      */
-    static TakeOverMessage releasing(@Nullable WritePath path, @Nullable ClosedLog log) {
+    static TakeOverMessage filesReleased(@Nullable WritePath writePath, @Nullable ClosedLog log) {
         List<Object> fields = new ArrayList<>();
-        if (path != null) {
-            fields.addAll(List.of("write-path", path.label()));
+        if (writePath != null) {
+            fields.addAll(List.of("write-path", writePath.label()));
         }
         if (log != null) {
             fields.addAll(List.of("mark-index", log.markIndex(), "mark-term", log.markTerm()));
@@ -65,8 +65,8 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
     }
 
     /**
-     * Where the old process has closed the log; null if the message does not say. The log is then
-     * opened as after any stop.
+     * Where the log ended when the old process closed it. Returns null if the message does not say;
+     * the new process then opens the log as after any stop.
      */
     @Nullable ClosedLog closedLog() {
         try {
@@ -83,8 +83,8 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
     }
 
     /**
-     * How the old process has written the log; null if the message names no way that this release
-     * knows.
+     * The I/O method with which the old process has written the log; null if the message names none
+     * that this release knows.
      */
     @Nullable WritePath writePath() {
         try {
@@ -115,7 +115,7 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
         return new TakeOverMessage(words[0], fields);
     }
 
-    boolean is(String wanted) {
+    boolean hasVerb(String wanted) {
         return verb.equals(wanted);
     }
 
@@ -123,11 +123,11 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
      * Throws unless this message has the verb {@code wanted}. For a refusal, the exception has the
      * other side's reason.
      */
-    void require(String wanted) throws IOException {
-        if (is(TakeOverConnection.REFUSED)) {
+    void requireVerb(String wanted) throws IOException {
+        if (hasVerb(TakeOverConnection.REFUSED)) {
             throw new IOException(text("reason"));
         }
-        if (!is(wanted)) {
+        if (!hasVerb(wanted)) {
             throw new IOException("expected the message \"" + wanted + "\", got \"" + verb + "\"");
         }
     }

@@ -6,16 +6,17 @@ import java.io.IOException;
 import java.util.function.LongSupplier;
 
 /**
- * Ends a warm-up before the real member lacks heap or file descriptors. The member's limits give
- * nearly all of both to its clients, and do not count the warm-up's temporary <em>scratch
- * members</em>. One thread.
+ * Ends the JVM's warm-up before the real member runs out of heap or file descriptors. The warm-up
+ * runs temporary <em>scratch members</em> in the same process. The real member's limits do not
+ * count these, and give nearly all of the heap and descriptors to its clients. So the warm-up keeps
+ * calling {@link #requireEnough}, which throws if too little is free. One thread.
  */
 final class Headroom {
     /**
      * How often the file descriptors are counted. Counting takes time in proportion to the number
      * of connections.
      */
-    static final long COUNT_NANOS = 1_000_000_000;
+    static final long COUNT_INTERVAL_NANOS = 1_000_000_000;
 
     /** How much of something is in use, and how much there may be. */
     record Usage(LongSupplier used, long max) {}
@@ -45,14 +46,14 @@ final class Headroom {
      *
      * @throws IOException if not, so that the scratch members have to stop
      */
-    void require() throws IOException {
+    void requireEnough() throws IOException {
         // The used heap includes garbage, which may be a third of a small heap.
         if (heap.used().getAsLong() > heap.max() / 4 * 3) {
             throw new IOException("three quarters of the heap are in use");
         }
         long now = clock.monotonicNanos();
         if (now - nextCountNanos >= 0) {
-            nextCountNanos = now + COUNT_NANOS;
+            nextCountNanos = now + COUNT_INTERVAL_NANOS;
             if (descriptors.used().getAsLong() > descriptors.max() / 2) {
                 throw new IOException("half of the file descriptors are in use");
             }

@@ -6,12 +6,13 @@ import java.util.function.LongSupplier;
 
 /**
  * Tells the warm-up whether there is spare CPU time. The machine must have an idle core, and this
- * process, with its clients and its compilers, must use at most half of the CPU time that it is
- * allowed. The detector keeps a credit of CPU time. It grows by half of the allowed CPU time, and
- * shrinks by the CPU time used.
+ * process must use at most half of the CPU time that it is allowed. That includes its work for
+ * clients and its JIT compilers. To measure this, the detector keeps a credit, which grows by half
+ * of the allowed CPU time, and shrinks by the CPU time used.
  *
- * <p>A low priority for the warm-up would not be enough. It does not keep a process from using up
- * its quota, and a starved thread delays each garbage collection, and so all requests. One thread.
+ * <p>A low priority for the warm-up would not be enough, because the process could still use up its
+ * CPU quota. Also, each garbage collection would wait for the starved warm-up thread, which delays
+ * all requests. Not thread-safe.
  */
 final class IdleCpuDetector {
     /**
@@ -49,7 +50,7 @@ final class IdleCpuDetector {
     }
 
     /** Updates the credit, and returns whether there is spare CPU time now. */
-    boolean exists() {
+    boolean hasSpareCpu() {
         long now = clock.monotonicNanos();
         long used = usedNanos.getAsLong();
         // Half of the CPU time that the process was allowed since the last call.

@@ -33,12 +33,12 @@ import org.jspecify.annotations.Nullable;
  * whose two ends are both in this process. They are real sockets, because the JVM would discard
  * code that it has compiled for another type of channel at the first real call.
  *
- * <p>Its port numbers only name the listeners, and are never bound. Each connection gets a
- * listening socket of its own on the loopback device, which exists until that connection has
- * arrived, and closes any other connection without reading it. So no other process can talk to a
- * scratch member. Any thread.
+ * <p>This network's port numbers are only names, and are never bound. Instead, each connection gets
+ * a listening socket of its own on the loopback device. That socket exists until the expected
+ * connection has arrived, and closes any other connection without reading it. So no other process
+ * can talk to a scratch member. Thread-safe.
  */
-public final class PrivateNetwork implements PeerDialer.Way {
+public final class PrivateNetwork implements PeerDialer.ConnectFunction {
     private static final SocketAddress ANY_PORT =
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
 
@@ -73,30 +73,30 @@ public final class PrivateNetwork implements PeerDialer.Way {
 
     @Override
     public Future<Channel> connect(
-            Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp) {
+            Endpoint server, boolean isSecure, EventLoop loop, Sockets.Initializer initializer) {
         Port port = ports.get(server.port());
         if (port == null || !port.socket().channel().isOpen()) {
             return loop.newFailedFuture(new ConnectException("connection refused"));
         }
-        return new Attempt(port, loop, setUp).start();
+        return new Attempt(port, loop, initializer).start();
     }
 
     /**
      * Makes one connection. It binds the calling end first, so that its address is known. Then it
-     * opens a listener that accepts only this address, and connects. Until then, it is the first
-     * handler of the calling end.
+     * opens a listener that accepts only this address, and connects. This object is the handler of
+     * the calling end until that end is connected.
      */
     private final class Attempt extends ChannelInboundHandlerAdapter {
         private final Port port;
         private final EventLoop loop;
-        private final Sockets.SetUp setUp;
+        private final Sockets.Initializer initializer;
         private final Promise<Channel> result;
         private volatile @Nullable SocketAddress callerAddress;
 
-        Attempt(Port port, EventLoop loop, Sockets.SetUp setUp) {
+        Attempt(Port port, EventLoop loop, Sockets.Initializer initializer) {
             this.port = port;
             this.loop = loop;
-            this.setUp = setUp;
+            this.initializer = initializer;
             this.result = loop.newPromise();
         }
 
@@ -108,7 +108,7 @@ public final class PrivateNetwork implements PeerDialer.Way {
                             .option(ChannelOption.TCP_NODELAY, true)
                             .handler(this)
                             .bind(ANY_PORT);
-            after(caller, this::listenFor);
+            onSuccess(caller, this::listenFor);
             return result;
         }
 
@@ -119,14 +119,14 @@ public final class PrivateNetwork implements PeerDialer.Way {
                             .group(loop, port.loops())
                             .channel(sockets.serverChannel())
                             .childOption(ChannelOption.TCP_NODELAY, true)
-                            .childHandler(new Accepting())
+                            .childHandler(new AcceptFilter())
                             .bind(ANY_PORT);
             result.addListener(done -> {
                 if (!done.isSuccess()) {
                     var _ = caller.close();
                 }
             });
-            after(
+            onSuccess(
                     bound,
                     listener -> {
                         caller.closeFuture()
@@ -134,7 +134,7 @@ public final class PrivateNetwork implements PeerDialer.Way {
                                     var _ = listener.close();
                                 });
                         onListening.accept(listener.localAddress());
-                        after(caller.connect(listener.localAddress()), _ -> {});
+                        onSuccess(caller.connect(listener.localAddress()), _ -> {});
                     });
         }
 
@@ -142,7 +142,7 @@ public final class PrivateNetwork implements PeerDialer.Way {
          * Runs {@code next} with the step's channel if the step succeeds, and otherwise fails the
          * attempt.
          */
-        private void after(ChannelFuture step, Consumer<Channel> next) {
+        private void onSuccess(ChannelFuture step, Consumer<Channel> next) {
             step.addListener(_ -> {
                 if (step.isSuccess()) {
                     next.accept(step.channel());
@@ -155,7 +155,7 @@ public final class PrivateNetwork implements PeerDialer.Way {
         @Override
         public void channelActive(ChannelHandlerContext ctx) throws Exception {
             if (result.setUncancellable() && !result.isDone()) {
-                setUp.addHandlers(ctx.channel());
+                initializer.addHandlers(ctx.channel());
                 ctx.fireChannelActive();
                 ctx.pipeline().remove(this);
                 result.trySuccess(ctx.channel());
@@ -171,7 +171,7 @@ public final class PrivateNetwork implements PeerDialer.Way {
          * Passes the expected connection to the port and closes the listener. Closes any other
          * connection.
          */
-        private final class Accepting extends ChannelInitializer<Channel> {
+        private final class AcceptFilter extends ChannelInitializer<Channel> {
             @Override
             protected void initChannel(Channel connection) throws IOException {
                 SocketAddress remote = connection.remoteAddress();

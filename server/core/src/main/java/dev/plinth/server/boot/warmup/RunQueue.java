@@ -12,17 +12,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class RunQueue implements AutoCloseable {
     /**
-     * The index of the field with the number of those threads, in a line such as {@code 0.52 0.58
-     * 0.59 2/1190 4711}, where two threads want a core.
+     * The index of the field with the number of runnable threads. That number is 2 in the line
+     * {@code 0.52 0.58 0.59 2/1190 4711}.
      */
-    private static final int FIELD = 3;
+    private static final int RUNNABLE_FIELD = 3;
 
-    private final @Nullable RandomAccessFile load;
+    private final @Nullable RandomAccessFile loadavgFile;
     private final int cores;
     private final byte[] line = new byte[128];
 
-    private RunQueue(@Nullable RandomAccessFile load, int cores) {
-        this.load = load;
+    private RunQueue(@Nullable RandomAccessFile loadavgFile, int cores) {
+        this.loadavgFile = loadavgFile;
         this.cores = cores;
     }
 
@@ -43,19 +43,19 @@ final class RunQueue implements AutoCloseable {
             return new RunQueue(
                     new RandomAccessFile(root.resolve("proc/loadavg").toFile(), "r"), cores);
         } catch (IOException | NumberFormatException _) {
-            return new RunQueue(/* load= */ null, /* cores= */ 0);
+            return new RunQueue(/* loadavgFile= */ null, /* cores= */ 0);
         }
     }
 
     /** Whether a core would be idle without the calling thread. */
     boolean hasIdleCore() {
-        if (load == null) {
+        if (loadavgFile == null) {
             return true;
         }
         int length;
         try {
-            load.seek(0);
-            length = load.read(line);
+            loadavgFile.seek(0);
+            length = loadavgFile.read(line);
         } catch (IOException _) {
             return true;
         }
@@ -63,7 +63,7 @@ final class RunQueue implements AutoCloseable {
         for (int at = 0, field = 0; at < length && line[at] != '/'; at++) {
             if (line[at] == ' ') {
                 field++;
-            } else if (field == FIELD) {
+            } else if (field == RUNNABLE_FIELD) {
                 threads = 10 * threads + line[at] - '0';
             }
         }
@@ -73,8 +73,8 @@ final class RunQueue implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        if (load != null) {
-            load.close();
+        if (loadavgFile != null) {
+            loadavgFile.close();
         }
     }
 }

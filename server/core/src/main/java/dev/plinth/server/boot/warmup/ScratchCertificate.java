@@ -13,7 +13,7 @@ import java.util.HexFormat;
 /**
  * Makes the TLS credentials of the temporary members that the warm-up calls: a new key, and a
  * certificate for 127.0.0.1 that is its own CA. This class encodes the few fields itself, because
- * the library behind {@code SelfSigned} takes seconds to load and then stays in memory.
+ * the library behind {@code SelfSignedCertificate} takes seconds to load and then stays in memory.
  */
 final class ScratchCertificate {
     // Tags of DER.
@@ -48,11 +48,16 @@ final class ScratchCertificate {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec("secp256r1"));
         KeyPair pair = generator.generateKeyPair();
-        byte[] algorithm = der(SEQUENCE, id(ECDSA_WITH_SHA256));
+        byte[] algorithm = der(SEQUENCE, objectId(ECDSA_WITH_SHA256));
         byte[] name =
                 der(
                         SEQUENCE,
-                        der(SET, der(SEQUENCE, id(COMMON_NAME), text(UTF8_STRING, "warm-up"))));
+                        der(
+                                SET,
+                                der(
+                                        SEQUENCE,
+                                        objectId(COMMON_NAME),
+                                        text(UTF8_STRING, "warm-up"))));
         byte[] validity =
                 der(
                         SEQUENCE,
@@ -63,7 +68,7 @@ final class ScratchCertificate {
                         SEQUENCE,
                         extension(ALTERNATIVE_NAMES, der(IP_ADDRESS, new byte[] {127, 0, 0, 1})),
                         extension(BASIC_CONSTRAINTS, HexFormat.of().parseHex(TRUE)));
-        byte[] content =
+        byte[] toBeSigned =
                 der(
                         SEQUENCE,
                         der(VERSION, der(INTEGER, new byte[] {2})), // X.509 v3
@@ -76,18 +81,18 @@ final class ScratchCertificate {
                         der(EXTENSIONS, extensions));
         Signature signer = Signature.getInstance("SHA256withECDSA");
         signer.initSign(pair.getPrivate());
-        signer.update(content);
+        signer.update(toBeSigned);
         // A bit string begins with the number of unused bits.
         byte[] signature = der(BIT_STRING, new byte[] {0}, signer.sign());
-        return PemKeys.text("CERTIFICATE", der(SEQUENCE, content, algorithm, signature))
-                + PemKeys.text("PRIVATE KEY", pair.getPrivate().getEncoded());
+        return PemKeys.encode("CERTIFICATE", der(SEQUENCE, toBeSigned, algorithm, signature))
+                + PemKeys.encode("PRIVATE KEY", pair.getPrivate().getEncoded());
     }
 
     private static byte[] extension(String id, byte[] element) {
-        return der(SEQUENCE, id(id), der(OCTET_STRING, der(SEQUENCE, element)));
+        return der(SEQUENCE, objectId(id), der(OCTET_STRING, der(SEQUENCE, element)));
     }
 
-    private static byte[] id(String hex) {
+    private static byte[] objectId(String hex) {
         return der(OBJECT_ID, HexFormat.of().parseHex(hex));
     }
 

@@ -2,7 +2,7 @@ package dev.plinth.server.boot.warmup;
 
 import com.google.protobuf.MessageLite;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.threads.FairReads;
+import dev.plinth.server.threads.FairRecvAllocator;
 import dev.plinth.server.tls.ClientTls;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
@@ -27,23 +27,24 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The warm-up's gRPC client: a connection to a scratch member (a temporary member in this process),
- * with the frames that etcd's Go client sends. It writes the HTTP/2 frames itself, because a whole
- * gRPC client would give the JIT compilers as much work as the server does. It ignores the server's
- * flow-control windows, so the caller may have at most 1 MiB of requests in flight. One thread.
+ * The warm-up's gRPC client: a connection to a scratch member, which is a temporary member in this
+ * process. It sends the same HTTP/2 frames as etcd's Go client. It writes them itself, because a
+ * whole gRPC client would give the JIT compilers as much work as the server does. It ignores the
+ * server's flow-control windows, so the caller may have at most 1 MiB of requests in flight. Not
+ * thread-safe.
  */
 final class ScratchClient implements AutoCloseable {
-    private static final int LIMIT_SECONDS = 30;
+    private static final int TIMEOUT_SECONDS = 30;
     private static final int READ_BYTES_MIN = 64;
     private static final int READ_BYTES_MAX = 64 << 10;
 
     /** The size of gRPC's message prefix, which has a flag for compression and the length. */
     private static final int PREFIX_BYTES = 5;
 
-    private static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
+    private static final AsciiString TIMEOUT_HEADER = AsciiString.cached("grpc-timeout");
 
     private final Channel channel;
-    private final ScratchResponses responses;
+    private final ScratchResponseReader responses;
 
     /** Like Go's encoder, this one uses Huffman coding for header texts of any length. */
     private final Http2HeadersEncoder encoder =
@@ -57,7 +58,7 @@ final class ScratchClient implements AutoCloseable {
     private @Nullable ByteBuf unsent;
     private int nextStream = 1;
 
-    private ScratchClient(Channel channel, ScratchResponses responses) {
+    private ScratchClient(Channel channel, ScratchResponseReader responses) {
         this.channel = channel;
         this.responses = responses;
     }
@@ -69,7 +70,7 @@ final class ScratchClient implements AutoCloseable {
             @Nullable ClientTls tls,
             Clock clock)
             throws IOException, InterruptedException {
-        ScratchResponses responses = new ScratchResponses();
+        ScratchResponseReader responses = new ScratchResponseReader();
         Future<Channel> connecting =
                 network.connect(
                         member,
@@ -79,21 +80,22 @@ final class ScratchClient implements AutoCloseable {
                             connection
                                     .config()
                                     .setRecvByteBufAllocator(
-                                            new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, clock));
+                                            new FairRecvAllocator(
+                                                    READ_BYTES_MIN, READ_BYTES_MAX, clock));
                             if (tls != null) {
                                 tls.secure(connection, member.host(), member.port());
                             }
                             connection.pipeline().addLast(responses);
                         });
-        if (!connecting.await(LIMIT_SECONDS, TimeUnit.SECONDS) || !connecting.isSuccess()) {
+        if (!connecting.await(TIMEOUT_SECONDS, TimeUnit.SECONDS) || !connecting.isSuccess()) {
             String reason = connecting.isDone() ? String.valueOf(connecting.cause()) : "timeout";
             throw new IOException("cannot connect to a scratch member: " + reason);
         }
         ScratchClient client = new ScratchClient(connecting.getNow(), responses);
         ByteBuf preface = Http2CodecUtil.connectionPrefaceBuf();
-        ScratchResponses.openWindows(client.out().writeBytes(preface));
+        ScratchResponseReader.writeInitialFrames(client.out().writeBytes(preface));
         client.flush();
-        responses.awaitGreeting();
+        responses.awaitSettings();
         return client;
     }
 
@@ -102,16 +104,16 @@ final class ScratchClient implements AutoCloseable {
      *
      * @param hasDeadline whether to tell the server a time limit
      */
-    ScratchResponses.Response call(
+    ScratchResponseReader.Response call(
             MethodDescriptor<?, ?> method, MessageLite request, boolean hasDeadline)
             throws IOException {
-        ScratchResponses.Response response = open(method, hasDeadline);
+        ScratchResponseReader.Response response = open(method, hasDeadline);
         send(response.stream(), request, /* isLast= */ true);
         return response;
     }
 
     /** Begins a call whose requests follow. The result is its first response. */
-    ScratchResponses.Response open(MethodDescriptor<?, ?> method, boolean hasDeadline)
+    ScratchResponseReader.Response open(MethodDescriptor<?, ?> method, boolean hasDeadline)
             throws IOException {
         int stream = nextStream;
         // The streams of clients have odd numbers.
@@ -119,16 +121,17 @@ final class ScratchClient implements AutoCloseable {
         Http2Headers fields =
                 headers.computeIfAbsent(method.getFullMethodName(), ScratchClient::headers);
         if (hasDeadline) {
-            // Go sends the time that is left, which differs for each call.
-            int micros = LIMIT_SECONDS * 1_000_000 - stream;
-            fields.set(TIMEOUT, AsciiString.of(Integer.toString(micros).concat("u")));
+            // Go sends the time that is left, which differs for each call. Subtracting the stream
+            // ID imitates that.
+            int micros = TIMEOUT_SECONDS * 1_000_000 - stream;
+            fields.set(TIMEOUT_HEADER, AsciiString.of(Integer.toString(micros).concat("u")));
         } else {
-            fields.remove(TIMEOUT);
+            fields.remove(TIMEOUT_HEADER);
         }
         ByteBuf out = out();
         int start = out.writerIndex();
         // The frame's length is filled in below, once the headers are encoded.
-        ScratchResponses.frame(
+        ScratchResponseReader.writeFrameHeader(
                 out, /* length= */ 0, Http2FrameTypes.HEADERS, Http2Flags.END_HEADERS, stream);
         try {
             encoder.encodeHeaders(stream, fields, out);
@@ -166,12 +169,16 @@ final class ScratchClient implements AutoCloseable {
         byte[] message = request.toByteArray();
         ByteBuf out = out();
         int sent = 0;
-        for (int prefix = PREFIX_BYTES; prefix > 0 || sent < message.length; prefix = 0) {
-            int room = Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE - prefix;
+        // The loop runs at least once, because even an empty message has a prefix.
+        for (int prefixBytes = PREFIX_BYTES;
+                prefixBytes > 0 || sent < message.length;
+                prefixBytes = 0) {
+            int room = Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE - prefixBytes;
             int bytes = Math.min(message.length - sent, room);
             int flags = isLast && sent + bytes == message.length ? Http2Flags.END_STREAM : 0;
-            ScratchResponses.frame(out, prefix + bytes, Http2FrameTypes.DATA, flags, stream);
-            if (prefix > 0) {
+            ScratchResponseReader.writeFrameHeader(
+                    out, prefixBytes + bytes, Http2FrameTypes.DATA, flags, stream);
+            if (prefixBytes > 0) {
                 out.writeByte(0).writeInt(message.length);
             }
             out.writeBytes(message, sent, bytes);
@@ -181,7 +188,7 @@ final class ScratchClient implements AutoCloseable {
 
     void cancel(int stream) {
         responses.forget(stream);
-        ScratchResponses.frame(
+        ScratchResponseReader.writeFrameHeader(
                         out(), Integer.BYTES, Http2FrameTypes.RST_STREAM, /* flags= */ 0, stream)
                 .writeInt((int) Http2Error.CANCEL.code());
     }

@@ -44,8 +44,9 @@ import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster that the warm-up calls: one or three members whose files are in memory, and which
- * only this process can reach. They share nothing with the real member but its code. One thread.
+ * The throwaway cluster to which the warm-up sends its calls: one or three members whose files are
+ * in memory, and which only this process can reach. They share nothing with the real member but its
+ * code. Not thread-safe.
  */
 final class ScratchCluster implements AutoCloseable {
     /**
@@ -81,7 +82,7 @@ final class ScratchCluster implements AutoCloseable {
                     hasClientTls || hasPeerTls ? ScratchCertificate.make() : null,
                     List.of(
                             "--client-cert-auth="
-                                    + (hasClientTls && real.clients().usesCertificates()),
+                                    + (hasClientTls && real.clients().hasClientCertAuth()),
                             "--fairness=" + real.clients().isFair(),
                             "--metrics="
                                     + (real.clients().hasExtensiveMetrics()
@@ -101,7 +102,7 @@ final class ScratchCluster implements AutoCloseable {
     private static final int DATABASE_BYTES = 1 << 20;
 
     /** The prefix of the threads' names. */
-    private static final String THREADS = "warm-up-";
+    private static final String THREAD_PREFIX = "warm-up-";
 
     private static final int START_POLLS_MAX = 10_000;
     private static final Duration START_POLL = Duration.ofMillis(5);
@@ -157,28 +158,28 @@ final class ScratchCluster implements AutoCloseable {
     }
 
     /**
-     * Starts the members, and connects this many clients, spread evenly over the members. Each step
-     * first waits for spare CPU time.
+     * Starts the members, and connects the clients, spread evenly over the members. Each step first
+     * waits for spare CPU time.
      */
-    List<ScratchClient> start(ScratchHost.Starter starter, int clients, WarmUpPacer pace)
+    List<ScratchClient> start(ScratchHost.Starter starter, int clientCount, WarmUpPacer pacer)
             throws StartException, IOException, InterruptedException {
         MemoryDisk disk = new MemoryDisk();
         parts.onClose("files", disk);
-        Path pem = shape.certificate() == null ? null : store(disk, shape.certificate());
-        ScratchHost host = host(disk);
+        Path pem = shape.certificate() == null ? null : writePem(disk, shape.certificate());
+        ScratchHost host = startHost(disk);
         List<ServerConfig> configs = new ArrayList<>();
-        List<ScratchHost.Started> members = new ArrayList<>();
+        List<ScratchHost.StartedMember> members = new ArrayList<>();
         for (int member = 0; member < shape.members(); member++) {
-            pace.awaitTurn();
+            pacer.awaitSpareCpu();
             configs.add(config(member, pem));
             members.add(starter.start(configs.getLast(), host));
         }
-        awaitServing(members, pace);
+        awaitServing(members, pacer);
         ClientTls tls = shape.hasClientTls() ? clientTls(configs.getFirst()) : null;
         EventLoop loop = host.sockets().peerLoop();
         List<ScratchClient> connected = new ArrayList<>();
-        for (int client = 0; client < clients; client++) {
-            pace.awaitTurn();
+        for (int client = 0; client < clientCount; client++) {
+            pacer.awaitSpareCpu();
             Endpoint member = Endpoint.of(clientUrl(client % shape.members()));
             connected.add(ScratchClient.connect(host.network(), member, loop, tls, clock));
             parts.onClose("client", connected.getLast());
@@ -190,7 +191,7 @@ final class ScratchCluster implements AutoCloseable {
      * Writes the text to a file on the disk in memory. Returns a path under which the code for TLS
      * can read it, until the disk is closed.
      */
-    private static Path store(MemoryDisk disk, String text) throws IOException {
+    private static Path writePem(MemoryDisk disk, String text) throws IOException {
         Path path = Path.of("/certificate.pem");
         try (DiskFile file = disk.open(path, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE);
                 Arena arena = Arena.ofConfined()) {
@@ -200,29 +201,34 @@ final class ScratchCluster implements AutoCloseable {
         return disk.systemPath(path);
     }
 
-    private ScratchHost host(Disk disk) {
+    private ScratchHost startHost(Disk disk) {
         // With more than one loop, calls change threads as in a real member.
         SocketLoops sockets =
-                SocketLoops.open(/* loops= */ 2, /* sharesPorts= */ false, ScratchCluster::renamed);
+                SocketLoops.open(
+                        /* loops= */ 2, /* sharesPorts= */ false, ScratchCluster::withThreadName);
         parts.onClose("sockets", sockets);
-        ThreadPools pools = new ThreadPools(parts, /* cores= */ 1, THREADS);
-        CallThreads calls = pools.calls();
+        ThreadPools pools = new ThreadPools(parts, /* cores= */ 1, THREAD_PREFIX);
+        CallThreads calls = pools.newCallThreads();
         // If a loop fails, calls get no response, which ends the warm-up.
         DedicatedThreads agents =
                 new DedicatedThreads(
                         /* onFailure= */ (_, _) -> {},
                         Runtime.getRuntime().availableProcessors(),
-                        THREADS);
+                        THREAD_PREFIX);
         MemberThreads threads =
                 new MemberThreads(
-                        pools.passwords(), pools.transfers(), () -> calls, agents, sockets.group());
+                        pools.newPasswordPool(),
+                        pools.newTransferPool(),
+                        () -> calls,
+                        agents,
+                        sockets.group());
         return new ScratchHost(
                 disk, OPTIONS, sockets, new PrivateNetwork(sockets), threads, clock, log, parts);
     }
 
-    private static Runnable renamed(Runnable loop) {
+    private static Runnable withThreadName(Runnable loop) {
         return () -> {
-            Thread.currentThread().setName(THREADS + "socket");
+            Thread.currentThread().setName(THREAD_PREFIX + "socket");
             loop.run();
         };
     }
@@ -252,7 +258,8 @@ final class ScratchCluster implements AutoCloseable {
             }
         }
         try {
-            return ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
+            return ConfigRules.buildConfig(
+                    new FlagParser(FlagTable.standard()).parse(flags).values());
         } catch (FlagException | ConfigException e) {
             throw new IllegalStateException("the scratch member's flags are not valid", e);
         }
@@ -282,15 +289,15 @@ final class ScratchCluster implements AutoCloseable {
         }
     }
 
-    private void awaitServing(List<ScratchHost.Started> members, WarmUpPacer pace)
+    private void awaitServing(List<ScratchHost.StartedMember> members, WarmUpPacer pacer)
             throws StartException, IOException, InterruptedException {
         int polls = 0;
-        for (ScratchHost.Started member : members) {
+        for (ScratchHost.StartedMember member : members) {
             while (!member.servesClients().getAsBoolean()) {
                 if (++polls > START_POLLS_MAX) {
                     throw new StartException("a scratch member does not serve");
                 }
-                pace.awaitTurn();
+                pacer.awaitSpareCpu();
                 // Elect the first member now, without waiting for the long election timeout.
                 members.getFirst().campaign().run();
                 Thread.sleep(START_POLL);

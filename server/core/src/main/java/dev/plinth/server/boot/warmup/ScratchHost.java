@@ -12,8 +12,8 @@ import dev.plinth.walio.io.Disk;
 import java.util.function.BooleanSupplier;
 
 /**
- * The disk, sockets and threads on which the warm-up's temporary members run. None of it belongs to
- * the real member.
+ * The disk, sockets and threads for <em>scratch</em> members: temporary members that get calls only
+ * to warm up the JVM. None of this belongs to the real member.
  *
  * @param log discards all lines
  * @param parts collects the members' running parts, and stops them
@@ -29,7 +29,7 @@ public record ScratchHost(
         RunningParts parts) {
     /** Assembles a member of a new cluster from the same parts as a real one. */
     public interface Starter {
-        Started start(ServerConfig config, ScratchHost host) throws StartException;
+        StartedMember start(ServerConfig config, ScratchHost host) throws StartException;
     }
 
     /**
@@ -37,5 +37,5 @@ public record ScratchHost(
      *
      * @param campaign starts an election, unless one is under way or there is a leader
      */
-    public record Started(BooleanSupplier servesClients, Runnable campaign) {}
+    public record StartedMember(BooleanSupplier servesClients, Runnable campaign) {}
 }

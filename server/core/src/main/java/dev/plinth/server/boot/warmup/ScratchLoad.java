@@ -18,7 +18,7 @@ import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchProgressRequest;
 import dev.plinth.api.etcdserverpb.WatchRequest;
-import dev.plinth.server.boot.warmup.ScratchResponses.Response;
+import dev.plinth.server.boot.warmup.ScratchResponseReader.Response;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -27,11 +27,12 @@ import java.util.random.RandomGenerator;
 
 /**
  * Makes the calls of a warm-up, whose purpose is to get the server's code compiled. They are mostly
- * the calls of Kubernetes' API server.
+ * the calls of Kubernetes' API server, and go to a temporary ("scratch") member.
  *
  * <p>The optimizing compiler leaves out each branch that it has not seen taken, and compiles the
- * method again when a call takes it. So every kind of call comes from the first round on, alone and
- * in bursts, and the rare ones at least once in a few hundred rounds. One thread.
+ * method again when a call takes it. So the load mixes all kinds of calls from the first round on,
+ * both singly and in bursts. Even the rare kinds occur at least once in a few hundred rounds. Not
+ * thread-safe.
  */
 final class ScratchLoad {
     /** How many connections the load needs. */
@@ -42,26 +43,26 @@ final class ScratchLoad {
     private static final int PAGE_KEYS = 500;
 
     /** A bound for what a write adds to the log besides its value. */
-    private static final int ENTRY_BYTES = 400;
+    private static final int ENTRY_OVERHEAD_BYTES = 400;
 
     private static final long KEPT_REVISIONS = 100;
     private static final long LEASE_SECONDS = 3600;
     private static final ByteString PREFIX = ByteString.copyFromUtf8("/registry/pods/");
     private static final ByteString END = ByteString.copyFromUtf8("/registry/pods0");
 
-    private static final ByteString POD = value(4096);
+    private static final ByteString POD_VALUE = value(4096);
 
     /**
      * The values that are written. The largest needs several HTTP/2 frames and several TLS records.
      */
     private static final List<ByteString> VALUES =
-            List.of(value(200), value(1000), POD, value(20_000));
+            List.of(value(200), value(1000), POD_VALUE, value(20_000));
 
     /**
      * A call that waits for its response. {@code key} is the index of the key that it changes, or
      * -1.
      */
-    private record Sent(Response response, int key, boolean deletes) {}
+    private record PendingCall(Response response, int key, boolean deletes) {}
 
     private final List<ScratchClient> clients;
     private final RandomGenerator random;
@@ -74,11 +75,11 @@ final class ScratchLoad {
     private final long[] leases = new long[KEYS];
 
     /** The stream ID of each client's watch. */
-    private final int[] watches = new int[CLIENTS];
+    private final int[] watchStreamIds = new int[CLIENTS];
 
-    private final List<Sent> sent = new ArrayList<>();
+    private final List<PendingCall> pendingCalls = new ArrayList<>();
     private long revision = 1;
-    private long compacted;
+    private long compactedRevision;
     private long lease;
     private int nextKey;
     private int rounds;
@@ -112,10 +113,10 @@ final class ScratchLoad {
     }
 
     /** Makes a few calls, and waits for their responses. */
-    void round() throws IOException, InterruptedException {
+    void runRound() throws IOException, InterruptedException {
         if (rounds == 0) {
             for (int client = 0; client < CLIENTS; client++) {
-                watches[client] = watch(clients.get(client), client, /* start= */ 0);
+                watchStreamIds[client] = watch(clients.get(client), client, /* startRevision= */ 0);
             }
         }
         if (rounds % 32 == 0) {
@@ -126,17 +127,18 @@ final class ScratchLoad {
         int chance = random.nextInt(100);
         int calls = chance < 60 ? 1 : chance < 90 ? 2 + chance % 3 : chance < 99 ? 10 : BURST_MAX;
         boolean onlyWrites = random.nextBoolean();
-        boolean isSpread = random.nextBoolean();
-        // A flood exceeds what the server reads at a time, and what its buffers hold.
+        boolean spreadsOverClients = random.nextBoolean();
+        // A flood is a burst of large writes. It exceeds what the server reads at a time, and what
+        // the server's buffers hold.
         boolean isFlood = calls == BURST_MAX && onlyWrites;
         ScratchClient client = anyClient();
         for (int call = 0; call < calls; call++) {
             if (onlyWrites || random.nextInt(3) == 0) {
-                write(client, isFlood ? POD : anyValue());
+                write(client, isFlood ? POD_VALUE : anyValue());
             } else {
                 read(client);
             }
-            client = isSpread ? anyClient() : client;
+            client = spreadsOverClients ? anyClient() : client;
         }
         awaitResponses();
     }
@@ -147,14 +149,14 @@ final class ScratchLoad {
 
     private void awaitResponses() throws IOException, InterruptedException {
         clients.forEach(ScratchClient::flush);
-        for (Sent call : sent) {
+        for (PendingCall call : pendingCalls) {
             long seen = call.response().await();
             revision = Math.max(revision, seen);
             if (call.key() >= 0) {
                 revisions[call.key()] = call.deletes() ? 0 : seen;
             }
         }
-        sent.clear();
+        pendingCalls.clear();
     }
 
     private ByteString anyValue() {
@@ -166,7 +168,7 @@ final class ScratchLoad {
         // The steps are so small that no burst writes the same key twice.
         nextKey = (nextKey + 1 + random.nextInt(KEYS / BURST_MAX - 1)) % KEYS;
         int key = nextKey;
-        writtenBytes += value.size() + ENTRY_BYTES;
+        writtenBytes += value.size() + ENTRY_OVERHEAD_BYTES;
         // Kinds 24 to 31 are plain puts. The others are transactions that compare the mod revision:
         // 0 deletes, 1 fails its comparison, 2 puts with the lease, and the rest put without one.
         int kind = random.nextInt(32);
@@ -179,8 +181,8 @@ final class ScratchLoad {
             put.setLease(leases[key]);
         }
         if (kind >= 24) {
-            sent.add(
-                    new Sent(
+            pendingCalls.add(
+                    new PendingCall(
                             call(client, KVGrpc.getPutMethod(), put.build()),
                             key,
                             /* deletes= */ false));
@@ -205,7 +207,7 @@ final class ScratchLoad {
                             .setRequestRange(RangeRequest.newBuilder().setKey(keys[key])));
         }
         Response response = call(client, KVGrpc.getTxnMethod(), txn.build());
-        sent.add(new Sent(response, isStale ? -1 : key, deletes));
+        pendingCalls.add(new PendingCall(response, isStale ? -1 : key, deletes));
     }
 
     private void read(ScratchClient client) throws IOException {
@@ -234,23 +236,23 @@ final class ScratchLoad {
             case 0 -> replaceLease(client);
             case 1 -> {
                 // Replace the watch by one that has to catch up, as after a list.
-                long start = Math.max(compacted + 1, revision - KEPT_REVISIONS / 4);
+                long start = Math.max(compactedRevision + 1, revision - KEPT_REVISIONS / 4);
                 int index = clients.indexOf(client);
-                client.cancel(watches[index]);
-                watches[index] = watch(client, index, start);
+                client.cancel(watchStreamIds[index]);
+                watchStreamIds[index] = watch(client, index, start);
             }
             case 2 -> {
                 WatchRequest progress =
                         WatchRequest.newBuilder()
                                 .setProgressRequest(WatchProgressRequest.getDefaultInstance())
                                 .build();
-                client.send(watches[clients.indexOf(client)], progress, /* isLast= */ false);
+                client.send(watchStreamIds[clients.indexOf(client)], progress, /* isLast= */ false);
             }
             default -> {
-                if (revision - KEPT_REVISIONS > compacted) {
-                    compacted = revision - KEPT_REVISIONS;
+                if (revision - KEPT_REVISIONS > compactedRevision) {
+                    compactedRevision = revision - KEPT_REVISIONS;
                     MessageLite compaction =
-                            CompactionRequest.newBuilder().setRevision(compacted).build();
+                            CompactionRequest.newBuilder().setRevision(compactedRevision).build();
                     expect(call(client, KVGrpc.getCompactMethod(), compaction));
                 }
             }
@@ -262,6 +264,7 @@ final class ScratchLoad {
         if (lease != 0) {
             MessageLite revoke = LeaseRevokeRequest.newBuilder().setID(lease).build();
             expect(call(client, LeaseGrpc.getLeaseRevokeMethod(), revoke));
+            // The revocation deletes the lease's keys.
             for (int key = 0; key < KEYS; key++) {
                 revisions[key] = leases[key] == lease ? 0 : revisions[key];
             }
@@ -279,13 +282,14 @@ final class ScratchLoad {
      * Opens a watch, and returns its stream ID. The last client watches only some of the keys, and
      * without their previous values.
      */
-    private int watch(ScratchClient client, int index, long start) throws IOException {
-        boolean isNarrow = index == CLIENTS - 1;
+    private int watch(ScratchClient client, int clientIndex, long startRevision)
+            throws IOException {
+        boolean isNarrow = clientIndex == CLIENTS - 1;
         WatchCreateRequest.Builder create =
                 WatchCreateRequest.newBuilder()
                         .setKey(isNarrow ? keys[7] : PREFIX)
                         .setRangeEnd(END)
-                        .setStartRevision(start)
+                        .setStartRevision(startRevision)
                         .setPrevKv(!isNarrow);
         Response created = client.open(WatchGrpc.getWatchMethod(), /* hasDeadline= */ false);
         client.send(
@@ -303,6 +307,6 @@ final class ScratchLoad {
 
     /** Makes {@link #awaitResponses} wait for this response, without recording a key's revision. */
     private void expect(Response response) {
-        sent.add(new Sent(response, /* key= */ -1, /* deletes= */ false));
+        pendingCalls.add(new PendingCall(response, /* key= */ -1, /* deletes= */ false));
     }
 }

@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
  * warm-up fails, the member goes on without it. Any thread.
  *
  * <ol>
- *   <li>The <em>first calls</em> initialize the classes of a request, and bring their methods to
- *       the quick compiler. They run while the member opens its files, if a core would be idle.
- *   <li>The step <em>all calls</em> brings these methods to the optimizing compiler. It begins once
- *       the member runs, and uses only the spare CPU time that {@link IdleCpuDetector} finds.
+ *   <li>The <em>first calls</em> initialize the classes that a request needs, and get their methods
+ *       compiled by C1. They run while the member opens its files, if a core would be idle.
+ *   <li>The <em>full warm-up</em> gets these methods compiled by C2. It begins once the member
+ *       runs, and uses only the spare CPU time that {@link IdleCpuDetector} finds.
  * </ol>
  */
 public final class WarmUp {
@@ -40,11 +40,12 @@ public final class WarmUp {
      * property if a warm-up is useless, or does not fit into the limits for memory, threads and
      * files.
      */
-    public static final String MILLICORES = "plinth.warmUp.millicores";
+    public static final String MILLICORES_PROPERTY = "plinth.warmUp.millicores";
 
     /**
      * With less CPU time than this, only the first calls are made. Nothing can pause the two
-     * compilers, so they would use up a quota, and requests would wait for its next period.
+     * compilers, so they would use up a container's CPU quota, and requests would wait for the
+     * quota's next period.
      */
     private static final int MILLICORES_MIN = 2000;
 
@@ -59,12 +60,12 @@ public final class WarmUp {
      * The time limits of the two steps.
      *
      * @param firstCallsMax how long the first calls may delay a member that could serve clients
-     * @param pause the delay before the step all calls, which leaves the first moments to the
-     *     clients that have waited for the member
-     * @param allCallsMax the limit for that step, including the pause. By then, real calls have
-     *     done the work, or there is no spare CPU time for it
+     * @param fullWarmUpDelay the delay before the full warm-up, which leaves the first moments to
+     *     the clients that have waited for the member
+     * @param fullWarmUpMax the limit for the full warm-up, including its delay. After that long,
+     *     either real calls have warmed the process up, or there is no spare CPU time
      */
-    record Times(Duration firstCallsMax, Duration pause, Duration allCallsMax) {
+    record Times(Duration firstCallsMax, Duration fullWarmUpDelay, Duration fullWarmUpMax) {
         static final Times USUAL =
                 new Times(Duration.ofMillis(500), Duration.ofSeconds(2), Duration.ofMinutes(2));
     }
@@ -78,10 +79,10 @@ public final class WarmUp {
                 throws StartException, IOException, InterruptedException;
 
         /**
-         * Makes the calls of the second step. {@code isAlone} says whether the real member is the
-         * only voter, and {@code hasMember} whether it runs in this process already.
+         * Makes the calls of the full warm-up. {@code isAlone} says whether the real member is the
+         * only voter, and {@code isMemberRunning} whether it runs in this process already.
          */
-        void allCalls(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
+        void fullWarmUp(boolean isAlone, boolean isMemberRunning, BooleanSupplier isWanted)
                 throws StartException, IOException, GeneralSecurityException, InterruptedException;
     }
 
@@ -90,20 +91,20 @@ public final class WarmUp {
      *
      * @param seemsAlone whether the flags describe a cluster of one member
      */
-    record Plan(boolean hasFirstCalls, boolean hasAllCalls, boolean seemsAlone) {
+    record Plan(boolean hasFirstCalls, boolean hasFullWarmUp, boolean seemsAlone) {
         static Plan of(ServerConfig config, @Nullable Integer millicores, boolean isRestart) {
             if (!config.warmsUp() || millicores == null) {
                 return new Plan(
                         /* hasFirstCalls= */ false,
-                        /* hasAllCalls= */ false,
+                        /* hasFullWarmUp= */ false,
                         /* seemsAlone= */ true);
             }
-            // A restart keeps two cores busy, with reading the files and compiling the code for
-            // that, and clients are waiting for its end.
+            // A restart keeps two cores busy with reading the files and compiling the code for
+            // that. Clients wait for the restart, so the first calls then need two more cores.
             int cores = Runtime.getRuntime().availableProcessors();
             return new Plan(
                     /* hasFirstCalls= */ cores >= (isRestart ? 4 : 2),
-                    /* hasAllCalls= */ millicores >= MILLICORES_MIN,
+                    /* hasFullWarmUp= */ millicores >= MILLICORES_MIN,
                     /* seemsAlone= */ !config.cluster().isExisting()
                             && config.cluster().initial().urlsByName().size() == 1);
         }
@@ -115,7 +116,7 @@ public final class WarmUp {
     private final Clock clock;
     private final Log log;
     private final WarmUpState warmUpState;
-    private final AtomicBoolean haveAllCallsBegun = new AtomicBoolean();
+    private final AtomicBoolean hasFullWarmUpBegun = new AtomicBoolean();
     private volatile boolean wantsFirstCalls = true;
     private volatile boolean isProcessEnding;
     private volatile @Nullable Future<?> firstCalls;
@@ -126,16 +127,16 @@ public final class WarmUp {
         this.times = times;
         this.clock = clock;
         this.log = log;
-        this.warmUpState = plan.hasAllCalls() ? WarmUpState.cold() : WarmUpState.warm();
+        this.warmUpState = plan.hasFullWarmUp() ? WarmUpState.cold() : WarmUpState.warm();
     }
 
     /** The warm-up of this process. Nothing runs yet. */
     public static WarmUp of(
-            ServerConfig config, ScratchHost.Starter members, Clock clock, Log log) {
-        Integer millicores = Integer.getInteger(MILLICORES);
+            ServerConfig config, ScratchHost.Starter starter, Clock clock, Log log) {
+        Integer millicores = Integer.getInteger(MILLICORES_PROPERTY);
         boolean isRestart = Files.exists(config.identity().dataDir().resolve("member"));
         return new WarmUp(
-                new ScratchWork(config, members, millicores == null ? 0 : millicores, clock, log),
+                new ScratchWork(config, starter, millicores == null ? 0 : millicores, clock, log),
                 Plan.of(config, millicores, isRestart),
                 Times.USUAL,
                 clock,
@@ -151,8 +152,8 @@ public final class WarmUp {
      * latest. It needs neither the member's ports nor its files.
      */
     public void runToEnd(Duration limit) {
-        if (beginsAllCalls()) {
-            makeAllCalls(plan.seemsAlone(), /* hasMember= */ false, limit);
+        if (tryClaimFullWarmUp()) {
+            runFullWarmUp(plan.seemsAlone(), /* isMemberRunning= */ false, limit);
         }
     }
 
@@ -160,9 +161,11 @@ public final class WarmUp {
      * Starts the first calls in the background, if they are needed. Call this before the member
      * opens its files.
      */
-    public void memberStarts() {
-        if (plan.hasFirstCalls() && !haveAllCallsBegun.get()) {
-            firstCalls = start(() -> work.firstCalls(() -> wantsFirstCalls && !isProcessEnding));
+    public void startFirstCalls() {
+        if (plan.hasFirstCalls() && !hasFullWarmUpBegun.get()) {
+            firstCalls =
+                    startOnNewThread(
+                            () -> work.firstCalls(() -> wantsFirstCalls && !isProcessEnding));
         }
     }
 
@@ -177,13 +180,13 @@ public final class WarmUp {
     }
 
     /**
-     * Starts the second step in the background, if it is needed. Call this when the member's loops
+     * Starts the full warm-up in the background, if it is needed. Call this when the member's loops
      * run. The process is warm within two minutes.
      */
-    public void memberRuns(boolean isAlone) {
-        if (beginsAllCalls()) {
+    public void startFullWarmUp(boolean isAlone) {
+        if (tryClaimFullWarmUp()) {
             try {
-                threads().newThread(() -> makeAllCallsSoon(isAlone)).start();
+                threadFactory().newThread(() -> runFullWarmUpAfterDelay(isAlone)).start();
             } catch (OutOfMemoryError _) {
                 // The system allows no further thread.
                 warmUpState.markWarm();
@@ -191,28 +194,32 @@ public final class WarmUp {
         }
     }
 
-    /** Returns true to the one caller that must run the second step, if the plan has that step. */
-    private boolean beginsAllCalls() {
-        return plan.hasAllCalls() && haveAllCallsBegun.compareAndSet(false, true);
+    /** Returns true to the one caller that must run the full warm-up, if the plan has that step. */
+    private boolean tryClaimFullWarmUp() {
+        return plan.hasFullWarmUp() && hasFullWarmUpBegun.compareAndSet(false, true);
     }
 
-    private void makeAllCallsSoon(boolean isAlone) {
+    private void runFullWarmUpAfterDelay(boolean isAlone) {
         try {
-            Thread.sleep(times.pause());
+            Thread.sleep(times.fullWarmUpDelay());
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        makeAllCalls(isAlone, /* hasMember= */ true, times.allCallsMax().minus(times.pause()));
+        runFullWarmUp(
+                isAlone,
+                /* isMemberRunning= */ true,
+                times.fullWarmUpMax().minus(times.fullWarmUpDelay()));
     }
 
     /**
-     * Makes all calls, and then marks the process as warm. The work has a thread of its own, so the
-     * limit also holds if it hangs.
+     * Runs the full warm-up, and then marks the process as warm. The work has a thread of its own,
+     * so the limit also holds if the work hangs.
      */
-    private void makeAllCalls(boolean isAlone, boolean hasMember, Duration limit) {
+    private void runFullWarmUp(boolean isAlone, boolean isMemberRunning, Duration limit) {
         long begin = clock.monotonicNanos();
         BooleanSupplier isWanted = () -> !warmUpState.isWarm() && !isProcessEnding;
-        Future<?> running = start(() -> work.allCalls(isAlone, hasMember, isWanted));
+        Future<?> running =
+                startOnNewThread(() -> work.fullWarmUp(isAlone, isMemberRunning, isWanted));
         String outcome = awaitOutcome(running, limit);
         String took = GoDuration.format(clock.monotonicNanos() - begin);
         log.info("ended the warm-up", "outcome", outcome, "took", took);
@@ -221,14 +228,17 @@ public final class WarmUp {
 
     /**
      * Makes calls on a new thread. The result never completes if the process is ending, so nobody
-     * acts as if it were warm. The new thread asks Linux for a long time slice, and the temporary
-     * members' threads inherit it, so real requests interrupt them.
+     * acts as if the process were warm. The new thread asks Linux for a long time slice, which the
+     * temporary members' threads inherit. The threads of real requests have shorter slices, and so
+     * preempt them.
      */
-    private Future<?> start(Calls calls) {
+    private Future<?> startOnNewThread(Calls calls) {
         CompletableFuture<Void> result = new CompletableFuture<>();
-        Thread thread = threads().newThread(ThreadScheduling.patiently(() -> make(calls, result)));
+        Thread thread =
+                threadFactory()
+                        .newThread(ThreadScheduling.withLongSlice(() -> makeCalls(calls, result)));
         try {
-            Runtime.getRuntime().addShutdownHook(threads().newThread(() -> stop(thread)));
+            Runtime.getRuntime().addShutdownHook(threadFactory().newThread(() -> stop(thread)));
             thread.start();
         } catch (IllegalStateException _) {
             // The process is ending already.
@@ -239,7 +249,7 @@ public final class WarmUp {
         return result;
     }
 
-    private void make(Calls calls, CompletableFuture<Void> result) {
+    private void makeCalls(Calls calls, CompletableFuture<Void> result) {
         try {
             calls.make();
             result.complete(null);
@@ -252,7 +262,7 @@ public final class WarmUp {
 
     /**
      * Ends the calls when the process exits. Otherwise the virtual machine would wait 300 ms for
-     * the event loops of a scratch cluster.
+     * the event loops of the temporary members.
      */
     private void stop(Thread thread) {
         isProcessEnding = true;
@@ -285,8 +295,8 @@ public final class WarmUp {
      * Builds protobuf's descriptors in the background. That takes 50 ms, and the first write would
      * wait for it. The start does not need them.
      */
-    public static void describeMessages() {
-        threads()
+    public static void preloadProtobufDescriptors() {
+        threadFactory()
                 .newThread(() -> {
                     var _ = InternalRaftRequest.getDescriptor();
                 })
@@ -294,7 +304,7 @@ public final class WarmUp {
     }
 
     /** Creates threads for work that only makes the member faster. */
-    public static ThreadFactory threads() {
+    public static ThreadFactory threadFactory() {
         return Thread.ofPlatform().daemon().name("warm-up").factory();
     }
 }

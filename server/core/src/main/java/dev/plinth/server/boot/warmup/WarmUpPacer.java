@@ -2,7 +2,10 @@ package dev.plinth.server.boot.warmup;
 
 import java.io.IOException;
 
-/** Decides when a warm-up takes its next step. */
+/**
+ * Decides when the JIT warm-up takes its next step. The warm-up sends calls to temporary
+ * <em>scratch</em> members, which run in the real member's process.
+ */
 interface WarmUpPacer {
     /**
      * Waits until there is spare CPU time.
@@ -11,5 +14,5 @@ interface WarmUpPacer {
      *     scratch members use
      * @throws InterruptedException if the warm-up is no longer wanted
      */
-    void awaitTurn() throws IOException, InterruptedException;
+    void awaitSpareCpu() throws IOException, InterruptedException;
 }

@@ -1,6 +1,6 @@
 /**
- * Gets a new process's code compiled before its clients need it, with calls to scratch members that
- * live in memory.
+ * Makes the JIT compile a new process's code before clients need it. For that, it sends calls to
+ * temporary members whose files are in memory.
  */
 @NullMarked
 package dev.plinth.server.boot.warmup;

@@ -7,8 +7,8 @@ package dev.plinth.server.clients.activity;
  */
 public interface CallObserver {
     /** Called when a client's call has its result. */
-    void ended(EndedCall call);
+    void onCallEnded(EndedCall call);
 
     /** Called when events with this many bytes are sent to a watcher. */
-    default void sent(ActiveWatcher watcher, long bytes) {}
+    default void onEventsSent(ActiveWatcher watcher, long bytes) {}
 }

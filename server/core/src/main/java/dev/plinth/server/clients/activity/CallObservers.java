@@ -21,17 +21,17 @@ public final class CallObservers {
         void forEachWatcher(Consumer<ActiveWatcher> visitor);
     }
 
-    private final Function<Call, String> users;
+    private final Function<Call, String> userLookup;
     private final Log log;
     private final Set<WatcherSource> streams = ConcurrentHashMap.newKeySet();
     private volatile List<CallObserver> observers = List.of();
 
     /**
-     * @param users finds the user of a call; empty if there is none
+     * @param userLookup finds the user of a call; empty if there is none
      */
-    public CallObservers(Function<Call, String> users, Log log) {
+    public CallObservers(Function<Call, String> userLookup, Log log) {
         this.log = log;
-        this.users = users;
+        this.userLookup = userLookup;
     }
 
     /**
@@ -54,11 +54,11 @@ public final class CallObservers {
      * Reports a call. An observer's exception is only logged, because the caller may be the apply
      * loop, which must not fail.
      */
-    public void ended(EndedCall call) {
-        List<CallObserver> now = observers;
-        for (int i = 0; i < now.size(); i++) {
+    public void reportCall(EndedCall call) {
+        List<CallObserver> current = observers;
+        for (int i = 0; i < current.size(); i++) {
             try {
-                now.get(i).ended(call);
+                current.get(i).onCallEnded(call);
             } catch (RuntimeException fault) {
                 log.error("cannot record a call of " + call.method(), fault);
             }
@@ -66,10 +66,10 @@ public final class CallObservers {
     }
 
     /** Reports that events with this many bytes are sent to a watcher. */
-    public void sent(ActiveWatcher watcher, long bytes) {
-        List<CallObserver> now = observers;
-        for (int i = 0; i < now.size(); i++) {
-            now.get(i).sent(watcher, bytes);
+    public void reportEvents(ActiveWatcher watcher, long bytes) {
+        List<CallObserver> current = observers;
+        for (int i = 0; i < current.size(); i++) {
+            current.get(i).onEventsSent(watcher, bytes);
         }
     }
 
@@ -78,16 +78,16 @@ public final class CallObservers {
      * identified, this looks the user up.
      */
     public String userOf(EndedCall call) {
-        return call.identified() == null ? users.apply(call.call()) : call.identified();
+        return call.user() == null ? userLookup.apply(call.call()) : call.user();
     }
 
     /** Includes a stream in {@link #forEachWatcher}. */
-    public void opened(WatcherSource stream) {
+    public void addWatchStream(WatcherSource stream) {
         streams.add(stream);
     }
 
-    /** Removes a stream that {@link #opened} has added. */
-    public void closed(WatcherSource stream) {
+    /** Removes a stream that {@link #addWatchStream} has added. */
+    public void removeWatchStream(WatcherSource stream) {
         streams.remove(stream);
     }
 

@@ -7,23 +7,23 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a finished call to the {@link CallObserver}s. On a stream, each request to watch or to
- * renew a lease counts as a call. Creating this record only allocates it. A request is decoded only
- * if an observer asks for it.
+ * renew a lease counts as a call. Creating this record is cheap, because the request is decoded
+ * only if an observer asks for it.
  *
  * @param call the call, or its stream
  * @param origin the client's address and certificate
- * @param identified the user's name; null if the call ended before its user was identified
- * @param asked the request, as a message or a {@link KeptRequest}; null if no valid request has
- *     arrived
+ * @param user the user's name; null if the call ended before its user was identified
+ * @param rawRequest the request, as a message or as a {@link LazilyDecodedRequest}, which is
+ *     decoded on demand; null if no valid request has arrived
  * @param startNanos when the call arrived, in monotonic time
- * @param waitedNanos how long after that the scheduler let it run; 0 if it was never held back
+ * @param waitedNanos how long it waited for the scheduler; 0 if it was never held back
  * @param result how it ended
  */
 public record EndedCall(
         Call call,
         Origin origin,
-        @Nullable String identified,
-        @Nullable Object asked,
+        @Nullable String user,
+        @Nullable Object rawRequest,
         long startNanos,
         long waitedNanos,
         Result result) {
@@ -31,11 +31,11 @@ public record EndedCall(
     public EndedCall(
             Call call,
             Origin origin,
-            @Nullable String identified,
-            @Nullable Object asked,
+            @Nullable String user,
+            @Nullable Object rawRequest,
             long startNanos,
             Result result) {
-        this(call, origin, identified, asked, startNanos, /* waitedNanos= */ 0, result);
+        this(call, origin, user, rawRequest, startNanos, /* waitedNanos= */ 0, result);
     }
 
     /**
@@ -62,13 +62,15 @@ public record EndedCall(
      * arrived.
      */
     public @Nullable MessageLite request() {
-        return asked instanceof KeptRequest kept ? kept.message() : (MessageLite) asked;
+        return rawRequest instanceof LazilyDecodedRequest kept
+                ? kept.message()
+                : (MessageLite) rawRequest;
     }
 
     public int requestBytes() {
-        if (asked instanceof KeptRequest kept) {
+        if (rawRequest instanceof LazilyDecodedRequest kept) {
             return kept.bytes();
         }
-        return asked == null ? 0 : ((MessageLite) asked).getSerializedSize();
+        return rawRequest == null ? 0 : ((MessageLite) rawRequest).getSerializedSize();
     }
 }

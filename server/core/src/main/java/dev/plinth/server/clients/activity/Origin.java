@@ -10,15 +10,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param host the client's IP address, or {@code unix} for a Unix socket
  * @param port the client's port; 0 if it has none
- * @param certificate common name in the client's verified certificate; empty if there is none
+ * @param commonName common name in the client's verified certificate; empty if there is none
  */
-public record Origin(String host, int port, String certificate) {
+public record Origin(String host, int port, String commonName) {
 
-    public static Origin of(@Nullable SocketAddress remote, String certificate) {
+    public static Origin of(@Nullable SocketAddress remote, String commonName) {
         return remote instanceof InetSocketAddress inet
-                ? new Origin(
-                        NetUtil.toAddressString(inet.getAddress()), inet.getPort(), certificate)
-                : new Origin("unix", /* port= */ 0, certificate);
+                ? new Origin(NetUtil.toAddressString(inet.getAddress()), inet.getPort(), commonName)
+                : new Origin("unix", /* port= */ 0, commonName);
     }
 
     public String address() {

@@ -16,14 +16,17 @@ import java.util.concurrent.RejectedExecutionException;
  * read or proposed, and then starts the read or the proposal. The first check that fails determines
  * the error.
  *
- * <p>A step is either one of the {@link AdmissionChecks}, which throw to refuse the call, or one of
- * the {@link AdmissionWaits}, which return false and make {@link #proceed} run again when the wait
- * is over. The steps begin on the call's event loop. After a wait, they may continue on another
- * thread, often one of the <em>read pool</em>, which does the work that is too long for an event
+ * <p>A step is either a check or a wait. The {@link AdmissionChecks} throw to refuse the call. The
+ * {@link AdmissionWaits} return false, and make {@link #proceed} run again when the wait is over.
+ * The steps begin on the call's event loop. After a wait, they may continue on another thread. That
+ * is often a thread of the <em>read pool</em>, which does the work that is too long for an event
  * loop.
  */
 final class Admission {
-    /** The steps, in their order. A call passes at once each step that does not concern it. */
+    /**
+     * The steps, in their order. Each comment says what the step ensures. A call skips each step
+     * that does not concern it.
+     */
     enum Step {
         /** The checks at the start of every call. */
         PRECONDITIONS,
@@ -61,8 +64,8 @@ final class Admission {
         /** The user is known. */
         USER,
         /**
-         * Members of etcd before 3.7 would execute a transaction in the same way as this one; see
-         * {@link OldMemberCheck}.
+         * Members that run etcd before 3.7 would execute the transaction in the same way as this
+         * member; see {@link OldMemberCheck}.
          */
         OLD_MEMBERS,
         /** A write fits into the quotas of its key prefixes. */
@@ -79,12 +82,12 @@ final class Admission {
 
     private final LocalMember member;
     private final AuthStore auth;
-    private final Executor pool;
+    private final Executor readPool;
     private final int txnOperationsMax;
     private final AdmissionChecks checks;
     private final AdmissionWaits waits;
     private final Proposer proposer;
-    private final KvService reads;
+    private final KvService kvService;
 
     Admission(
             ServiceContext context,
@@ -92,18 +95,18 @@ final class Admission {
             SpaceCheck space,
             Callers callers,
             Proposer proposer,
-            KvService reads) {
+            KvService kvService) {
         this.member = context.state().member();
         this.auth = context.state().auth();
-        this.pool = context.threads().reads();
+        this.readPool = context.threads().reads();
         this.txnOperationsMax = context.limits().txnOperationsMax();
-        this.checks = new AdmissionChecks(context, guard, space, reads.executor());
+        this.checks = new AdmissionChecks(context, guard, space, kvService.txnExecutor());
         this.waits = new AdmissionWaits(context, callers, this);
         this.proposer = proposer;
-        this.reads = reads;
+        this.kvService = kvService;
     }
 
-    boolean hasUsers() {
+    boolean isAuthEnabled() {
         return auth.isEnabled();
     }
 
@@ -128,7 +131,7 @@ final class Admission {
                 }
             }
             if (call.isRead()) {
-                reads.read(call, () -> retryFrom(Step.TURN, call));
+                kvService.read(call, () -> retryFrom(Step.TURN, call));
             } else {
                 propose(call);
             }
@@ -144,20 +147,20 @@ final class Admission {
     private boolean passOrWait(Step step, KvCall call) throws RefusedException {
         boolean goesOn = true;
         switch (step) {
-            case PRECONDITIONS -> checks.preconditions(call);
-            case SPACE -> checks.space(call);
-            case VALIDATION -> checks.validity(call);
-            case EARLY_USER -> goesOn = !call.hasManyOperations || waits.user(call);
-            case EARLY_POOL -> goesOn = !call.hasManyOperations || waits.pool(call);
-            case EARLY_PERMISSIONS -> checks.earlyPermissions(call);
-            case OVERLAP -> checks.overlap(call);
-            case RATE_LIMITS -> goesOn = waits.rateLimits(call);
-            case READ_BARRIER -> goesOn = waits.readBarrier(call);
-            case TURN -> goesOn = waits.turn(call);
-            case POOL -> goesOn = waits.poolIfLong(call);
-            case UNREAD_RESPONSES -> goesOn = waits.unreadResponses(call);
-            case RESPONSE_MEMORY -> goesOn = waits.responseMemory(call);
-            case USER -> goesOn = waits.user(call);
+            case PRECONDITIONS -> checks.checkPreconditions(call);
+            case SPACE -> checks.checkSpace(call);
+            case VALIDATION -> checks.validate(call);
+            case EARLY_USER -> goesOn = !call.hasManyOperations || waits.identifyUserOrWait(call);
+            case EARLY_POOL -> goesOn = !call.hasManyOperations || waits.moveToPool(call);
+            case EARLY_PERMISSIONS -> checks.checkPermissionsEarly(call);
+            case OVERLAP -> checks.checkOverlap(call);
+            case RATE_LIMITS -> goesOn = waits.passRateLimitsOrWait(call);
+            case READ_BARRIER -> goesOn = waits.passReadBarrierOrWait(call);
+            case TURN -> goesOn = waits.takeTurnOrWait(call);
+            case POOL -> goesOn = waits.moveToPoolIfLong(call);
+            case UNREAD_RESPONSES -> goesOn = waits.passBackpressureOrWait(call);
+            case RESPONSE_MEMORY -> goesOn = waits.reserveResponseOrWait(call);
+            case USER -> goesOn = waits.identifyUserOrWait(call);
             case OLD_MEMBERS, QUOTAS -> goesOn = checkOrCatchUp(step, call);
         }
         return goesOn;
@@ -171,9 +174,9 @@ final class Admission {
     private boolean checkOrCatchUp(Step step, KvCall call) throws RefusedException {
         try {
             if (step == Step.OLD_MEMBERS) {
-                checks.oldMembers(call);
+                checks.checkOldMembers(call);
             } else {
-                checks.quotas(call);
+                checks.checkPrefixQuotas(call);
             }
             return true;
         } catch (RefusedException refusal) {
@@ -189,8 +192,8 @@ final class Admission {
     private void propose(KvCall call) throws RefusedException {
         call.finishEntry(member.nextRequestId());
         proposer.charge(call.entry(), call.entryLength());
-        call.proposing();
-        call.permit().beginProposal(/* requestBytes= */ 0, /* takesTurn= */ true);
+        call.recordProposalTime();
+        call.permit().beginProposal(/* requestBytes= */ 0, /* keepsTurn= */ true);
         member.propose(call);
         // The request has become the entry, which is charged above, so release its own charge.
         call.permit().releaseRequest();
@@ -199,7 +202,7 @@ final class Admission {
     /** Goes on after a wait for a rate limit or a turn. */
     void resume(KvCall call) {
         try {
-            if (call.isOnPool) {
+            if (call.isOnReadPool) {
                 proceedOnPool(call);
             } else {
                 proceed(call);
@@ -210,8 +213,8 @@ final class Admission {
     }
 
     void proceedOnPool(KvCall call) {
-        call.isOnPool = true;
-        call.permit().runOn(pool, () -> proceed(call));
+        call.isOnReadPool = true;
+        call.permit().runOn(readPool, () -> proceed(call));
     }
 
     /**

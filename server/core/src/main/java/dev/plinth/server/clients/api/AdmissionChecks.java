@@ -33,7 +33,7 @@ final class AdmissionChecks {
     private final RequestValidator validator;
     private final RequestRights rights;
     private final OldMemberCheck oldMembers;
-    private final NamespaceCheck namespaces;
+    private final NamespaceCheck prefixQuotas;
 
     AdmissionChecks(
             ServiceContext context, CallGuard guard, SpaceCheck space, TxnExecutor executor) {
@@ -45,10 +45,10 @@ final class AdmissionChecks {
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
         this.rights = new RequestRights(context.state().auth(), store.lessor());
         this.oldMembers = new OldMemberCheck(context.state(), rights, executor);
-        this.namespaces = new NamespaceCheck(store.quotas());
+        this.prefixQuotas = new NamespaceCheck(store.quotas());
     }
 
-    void preconditions(KvCall call) throws RefusedException {
+    void checkPreconditions(KvCall call) throws RefusedException {
         boolean isSerializableRange =
                 call.isRead()
                         && call.message() instanceof RangeRequest range
@@ -57,11 +57,11 @@ final class AdmissionChecks {
     }
 
     /**
-     * Refuses a write if the database's quota, the store's policy, or the memory for the key index
-     * and the leases has no room for it. A write on the <em>fast path</em> is not decoded, so this
-     * reads its summary from {@link FastPathWrite}.
+     * Refuses a write for which there is no room. It checks the database's quota, the store's
+     * policy, and the memory for the key index and the leases. A write on the <em>fast path</em> is
+     * not decoded, so this reads its summary from {@link FastPathWrite}.
      */
-    void space(KvCall call) throws RefusedException {
+    void checkSpace(KvCall call) throws RefusedException {
         if (call.isFastPath()) {
             space.check(FastPathWrite.chargeBytes(call.summary()));
             if (FastPathWrite.hasPut(call.summary())) {
@@ -69,11 +69,11 @@ final class AdmissionChecks {
                 storeMemory.checkPut(FastPathWrite.hasLease(call.summary()));
             }
         } else if (call.message() instanceof PutRequest put) {
-            space.check(BackendQuota.charge(put));
+            space.check(BackendQuota.chargeOf(put));
             policy.checkPut();
             storeMemory.check(put);
         } else if (call.message() instanceof TxnRequest txn) {
-            space.check(BackendQuota.charge(txn));
+            space.check(BackendQuota.chargeOf(txn));
             if (policy.arePutsRefused() && StoreMemory.hasPut(txn)) {
                 policy.checkPut();
             }
@@ -82,7 +82,7 @@ final class AdmissionChecks {
     }
 
     /** Refuses an invalid request. Also sets {@code call.hasManyOperations} for a transaction. */
-    void validity(KvCall call) throws RefusedException {
+    void validate(KvCall call) throws RefusedException {
         if (call.isFastPath()) {
             // FastPathWrite has accepted it, so it is valid.
             return;
@@ -101,27 +101,28 @@ final class AdmissionChecks {
     }
 
     /**
-     * Checks the permissions of a transaction with very many operations, to save the work on one
-     * that will be refused. A write's permissions are finally decided when it is applied.
+     * Checks the permissions of a transaction with very many operations, so that no further work is
+     * wasted if it will be refused. The authoritative check of a write's permissions comes when the
+     * write is applied.
      */
-    void earlyPermissions(KvCall call) throws RefusedException {
+    void checkPermissionsEarly(KvCall call) throws RefusedException {
         if (call.hasManyOperations) {
             rights.check((TxnRequest) call.message(), call.caller);
         }
     }
 
     /** Refuses a transaction that writes the same key twice. */
-    void overlap(KvCall call) throws RefusedException {
+    void checkOverlap(KvCall call) throws RefusedException {
         if (!call.isFastPath() && call.message() instanceof TxnRequest txn) {
             validator.checkOverlap(txn);
         }
     }
 
     /**
-     * Refuses a transaction that would fail here, but whose writes a member of etcd before 3.7
-     * would execute.
+     * Refuses a transaction that would make the members differ: applying it would fail here, but a
+     * member of etcd before 3.7 would execute its writes.
      */
-    void oldMembers(KvCall call) throws RefusedException {
+    void checkOldMembers(KvCall call) throws RefusedException {
         if (!call.isRead() && oldMembers.appliesTo(call)) {
             oldMembers.check((TxnRequest) call.message(), call.caller, call);
         }
@@ -129,9 +130,9 @@ final class AdmissionChecks {
 
     /**
      * Refuses a write that would exceed the quota of a key prefix. This early check only keeps such
-     * writes from filling the log. The check that decides comes when the write is applied.
+     * writes from filling the log. The authoritative check comes when the write is applied.
      */
-    void quotas(KvCall call) throws RefusedException {
+    void checkPrefixQuotas(KvCall call) throws RefusedException {
         if (call.isRead() || store.quotas().isEmpty()) {
             return;
         }
@@ -141,11 +142,11 @@ final class AdmissionChecks {
         try (ReadView view = store.read()) {
             if (view.revision() == countedRevision && call.message() instanceof PutRequest put) {
                 rights.check(put, call.caller);
-                namespaces.check(put, view);
+                prefixQuotas.check(put, view);
             } else if (view.revision() == countedRevision
                     && call.message() instanceof TxnRequest txn) {
                 rights.check(txn, call.caller);
-                namespaces.check(txn, view, call);
+                prefixQuotas.check(txn, view, call);
             }
         } catch (RefusedException refusal) {
             if (store.quotas().settledRevision() != countedRevision) {
@@ -153,7 +154,7 @@ final class AdmissionChecks {
                 return;
             }
             if (call.isCaughtUp && refusal.error() == EtcdError.NAMESPACE_QUOTA_EXCEEDED) {
-                // Count the refusal for the metric only now. After the first one, Admission lets
+                // Only the second refusal counts for the metric. After the first, Admission lets
                 // the member catch up, and repeats this check.
                 store.quotas().refused();
             }

@@ -14,7 +14,7 @@ import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.fair.CallScheduler;
-import dev.plinth.server.clients.fair.RequestKeys;
+import dev.plinth.server.clients.fair.RateLimitMatcher;
 import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class AdmissionWaits {
     /** Requests that wait for a rate limit may together hold an eighth of the memory budget. */
-    private static final int DELAYED_BUDGET_PARTS = 8;
+    private static final int RATE_LIMITED_BUDGET_DIVISOR = 8;
 
     private final Admission admission;
     private final LocalMember member;
@@ -51,12 +51,13 @@ final class AdmissionWaits {
     private final ResponseSizes sizes;
 
     /**
-     * A write on the fast path is not decoded, and estimating the size of the pair that it may
-     * return would decode it. This limits how many such writes run at a time without that estimate.
+     * Limits how many writes run at a time without an estimate of their response's size. Only
+     * writes on the <em>fast path</em> skip the estimate: they are not decoded, and the estimate
+     * would require that.
      */
-    private final Semaphore unestimated;
+    private final Semaphore unestimatedWriteSlots;
 
-    private final Runnable endUnestimated;
+    private final Runnable releaseUnestimatedSlot;
 
     AdmissionWaits(ServiceContext context, Callers callers, Admission admission) {
         this.admission = admission;
@@ -75,15 +76,15 @@ final class AdmissionWaits {
         this.sizes =
                 new ResponseSizes(
                         store.watchHub()::isWatched, memory.limitBytes(), charging.prepaidBytes());
-        this.unestimated = new Semaphore(charging.unestimatedWritesMax());
-        this.endUnestimated = unestimated::release;
+        this.unestimatedWriteSlots = new Semaphore(charging.unestimatedWritesMax());
+        this.releaseUnestimatedSlot = unestimatedWriteSlots::release;
     }
 
     /**
      * Under contention, makes a long write wait for its turn before its bytes are received and take
      * memory. This comes before the first step of the admission.
      */
-    boolean earlyTurn(KvCall call, int bytes) {
+    boolean takeEarlyTurnOrWait(KvCall call, int bytes) {
         Flow flow = scheduler.isContended() ? scheduler.flowOf(call.call()) : null;
         if (flow == null) {
             return true;
@@ -93,15 +94,17 @@ final class AdmissionWaits {
     }
 
     /** Sets {@code call.flow}, and makes the call wait while its client exceeds a rate limit. */
-    boolean rateLimits(KvCall call) {
-        // The flow is looked up here, because that may check a token, and the step TURN may run
-        // within the raft loop.
+    boolean passRateLimitsOrWait(KvCall call) {
+        // Looking up the flow may check a token. So it is done here and not in the step TURN, which
+        // may run within the raft loop.
         call.flow = scheduler.flowOf(call.call());
         if (!scheduler.hasLimits()) {
             return true;
         }
         long heldMax =
-                memory.isBounded() ? memory.limitBytes() / DELAYED_BUDGET_PARTS : Long.MAX_VALUE;
+                memory.isBounded()
+                        ? memory.limitBytes() / RATE_LIMITED_BUDGET_DIVISOR
+                        : Long.MAX_VALUE;
         return scheduler.passLimitsOrWait(call.permit(), call::message, call.bytes(), heldMax);
     }
 
@@ -109,7 +112,7 @@ final class AdmissionWaits {
      * Makes a linearizable read wait until this member has applied all that was committed before
      * it.
      */
-    boolean readBarrier(KvCall call) {
+    boolean passReadBarrierOrWait(KvCall call) {
         if (!call.isRead() || isSerializable(call)) {
             return true;
         }
@@ -118,7 +121,7 @@ final class AdmissionWaits {
         // cancelled.
         call.permit().pin();
         member.readBarrier(barrier);
-        barrier.asker = null;
+        barrier.requestingThread = null;
         return false;
     }
 
@@ -129,20 +132,21 @@ final class AdmissionWaits {
     }
 
     /**
-     * Continues a linearizable read after its read barrier. If the barrier is passed while the call
-     * is still asking for it, the read goes on at once. A later callback comes from within a turn
-     * of the raft or apply loop, even on the same thread, and must not read for clients. A short
-     * read then moves to its connection's event loop, which has to wake up for the response anyway.
+     * Continues a linearizable read after its read barrier. If the callback comes before {@code
+     * member.readBarrier} has returned, and on the same thread, the read goes on at once. Any other
+     * callback comes from the raft or apply loop, which must not run a client's read. A short read
+     * then moves to its connection's event loop, which has to wake up for the response anyway.
      */
     private final class AfterBarrier implements BarrierCallback, Runnable {
         private final KvCall call;
         private final boolean isShort;
 
         /**
-         * The thread that is asking for the barrier; null once it has done so. It is not volatile,
-         * because for other threads the old value means the same as null.
+         * The thread that is inside {@code member.readBarrier}; null once that call has returned.
+         * It need not be volatile: a thread only compares it with itself, so a stale value misleads
+         * no other thread.
          */
-        private @Nullable Thread asker = Thread.currentThread();
+        private @Nullable Thread requestingThread = Thread.currentThread();
 
         AfterBarrier(KvCall call, boolean isShort) {
             this.call = call;
@@ -161,13 +165,13 @@ final class AdmissionWaits {
         private void goOn() {
             if (!isShort) {
                 // A long read only asks for its turn on this thread. The step POOL then moves it to
-                // the read pool, for which isOnPool must be false.
-                call.isOnPool = false;
+                // the read pool, for which isOnReadPool must be false.
+                call.isOnReadPool = false;
                 run();
-            } else if (Thread.currentThread().equals(asker)) {
+            } else if (Thread.currentThread().equals(requestingThread)) {
                 run();
             } else {
-                call.call().later(this);
+                call.call().runLater(this);
             }
         }
 
@@ -184,7 +188,7 @@ final class AdmissionWaits {
     }
 
     /** Asks the scheduler for a turn, on the resource and with the cost that suit the call. */
-    boolean turn(KvCall call) {
+    boolean takeTurnOrWait(KvCall call) {
         Flow flow = call.flow;
         if (flow == null) {
             return true;
@@ -192,38 +196,46 @@ final class AdmissionWaits {
         Permit permit = call.permit();
         if (call.isRead() && isShort(call)) {
             // Health checks and the reads that prepare a compaction are exempt.
-            boolean isExempt = RequestKeys.isExempt(call.message());
+            boolean isExempt = RateLimitMatcher.isExempt(call.message());
             return scheduler.admitShortOrWait(permit, flow, Costs.SHORT_CALL, isExempt);
         }
         call.isLongRead = call.isRead();
-        long cost = call.isRead() ? flow.readCost() : call.writeCost();
+        long cost = call.isRead() ? flow.estimatedReadCost() : call.writeCost();
         if (permit.tryKeepTurn(cost)) {
             return true;
         }
         if (call.isRead()) {
             return scheduler.takeTurnOrWait(permit, flow, Resource.READS, cost);
         }
-        // Without contention, one write takes a turn for several, and the others get 0 here.
-        long due = flow.sample(cost);
-        return due == 0 || scheduler.takeTurnOrWait(permit, flow, Resource.WRITES, due);
+        // Without contention, writes are sampled: one takes a turn with the cost of several. The
+        // others get the cost 0, and need no turn.
+        long sampledCost = flow.sampleWrite(cost);
+        return sampledCost == 0
+                || scheduler.takeTurnOrWait(permit, flow, Resource.WRITES, sampledCost);
     }
 
-    boolean poolIfLong(KvCall call) {
-        return call.isFastPath() || call.isOnPool || isShort(call) || pool(call);
+    boolean moveToPoolIfLong(KvCall call) {
+        return call.isFastPath() || call.isOnReadPool || isShort(call) || moveToPool(call);
     }
 
-    /** Moves the call to the read pool, where it goes on. Always returns false. */
-    boolean pool(KvCall call) {
+    /**
+     * Moves the call to the read pool, which continues it. Always returns false, because it must
+     * not continue on this thread.
+     */
+    boolean moveToPool(KvCall call) {
         admission.proceedOnPool(call);
         return false;
     }
 
-    /** Whether an event loop may read this, or check this write and estimate its response. */
+    /**
+     * Whether the work is short enough for an event loop. For a write, that work is checking it and
+     * estimating its response.
+     */
     private boolean isShort(KvCall call) {
         return switch (call.message()) {
             case RangeRequest range -> range.getRangeEnd().isEmpty();
             case DeleteRangeRequest delete -> !memory.isBounded() || delete.getRangeEnd().isEmpty();
-            case TxnRequest txn -> !call.isRead() && !ResponseSizes.isLong(txn);
+            case TxnRequest txn -> !call.isRead() && !ResponseSizes.hasKeyRanges(txn);
             default -> true;
         };
     }
@@ -232,14 +244,14 @@ final class AdmissionWaits {
      * Makes a call that returns pairs wait while its client has too many unread responses. For such
      * a call that was cancelled, this returns false and nothing resumes it.
      */
-    boolean unreadResponses(KvCall call) {
+    boolean passBackpressureOrWait(KvCall call) {
         if (!call.returnsPairs()) {
             return true;
         }
         // Asking isClientBehind first avoids allocating the retry task in the usual case.
         Permit permit = call.permit();
         return !call.isCancelled()
-                && (!permit.isClientBehind() || permit.passUnreadOrWait(retryOf(call)));
+                && (!permit.isClientBehind() || permit.checkClientKeepsUpOrWait(retryOf(call)));
     }
 
     private Runnable retryOf(KvCall call) {
@@ -247,12 +259,12 @@ final class AdmissionWaits {
     }
 
     /** Reserves the estimated memory for the stored pairs that a write will return or copy. */
-    boolean responseMemory(KvCall call) throws RefusedException {
+    boolean reserveResponseOrWait(KvCall call) throws RefusedException {
         if (call.isRead() || !call.copiesPairs() || !memory.isBounded()) {
             return true;
         }
-        if (call.isFastPath() && unestimated.tryAcquire()) {
-            call.permit().whenClosed(endUnestimated);
+        if (call.isFastPath() && unestimatedWriteSlots.tryAcquire()) {
+            call.permit().whenClosed(releaseUnestimatedSlot);
             return true;
         }
         if (!call.isCaughtUp && charging.mustCatchUp(call.message())) {
@@ -266,25 +278,25 @@ final class AdmissionWaits {
                         case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
                         default -> sizes.responseBytes((TxnRequest) call.message(), view, call);
                     };
-            call.keptBytes = charging.keptBytes(call.message());
-            return charging.reserveOrWait(call.permit(), bytes, call.keptBytes, retryOf(call));
+            call.keptValueBytes = charging.keptValueBytes(call.message());
+            return charging.reserveOrWait(call.permit(), bytes, call.keptValueBytes, retryOf(call));
         }
     }
 
     /**
-     * Adjusts the reservation of {@link #responseMemory} to the real size while the write is
+     * Adjusts the reservation of {@link #reserveResponseOrWait} to the real size while the write is
      * applied, since the estimate may be outdated. Returns whether the response may be built.
      */
-    boolean mayReturn(KvCall call, long bytes) {
-        return charging.mayReturn(call.permit(), call.keptBytes + bytes);
+    boolean tryResizeResponseReservation(KvCall call, long bytes) {
+        return charging.mayBuildResponse(call.permit(), call.keptValueBytes + bytes);
     }
 
     /**
      * Sets {@code call.caller}. The call waits if this member has not applied the entry with its
      * token yet.
      */
-    boolean user(KvCall call) throws RefusedException {
-        Caller known = callers.known(call.call());
+    boolean identifyUserOrWait(KvCall call) throws RefusedException {
+        Caller known = callers.tryIdentify(call.call());
         if (known == null) {
             callers.identify(
                     call,
@@ -295,7 +307,7 @@ final class AdmissionWaits {
             return false;
         }
         call.caller = known;
-        call.madeBy(known.user());
+        call.recordUser(known.user());
         return true;
     }
 

@@ -33,8 +33,8 @@ import java.util.concurrent.RejectedExecutionException;
  */
 final class AuthService {
     /**
-     * A response up to this size takes less memory than its call does, so it never waits for the
-     * memory budget.
+     * A response up to this size never waits for the memory budget, because the call itself takes
+     * more memory than that.
      */
     private static final int SMALL_RESPONSE_BYTES = 4 << 10;
 
@@ -62,19 +62,21 @@ final class AuthService {
      * @param field the request's field number in {@code InternalRaftRequest}, the message that a
      *     log entry contains
      */
-    void administer(int field, MessageLite request, UnaryCall call) {
+    void proposeChange(int field, MessageLite request, UnaryCall call) {
         callers.identify(
-                call, caller -> proposer.writeSetting(field, request, caller, call, policy));
+                call, caller -> proposer.proposeSetting(field, request, caller, call, policy));
     }
 
     /**
-     * Sends a request that only reads through the log, like {@link #administer}. Its response may
-     * be large, and so may have to wait for memory.
+     * Sends a read-only request through the log, like {@link #proposeChange}. Its response may be
+     * large, and so may have to wait for memory.
      */
-    void query(int field, MessageLite request, UnaryCall call) {
+    void proposeQuery(int field, MessageLite request, UnaryCall call) {
         callers.identify(
                 call,
-                caller -> proposer.write(field, request, caller, new Query(field, request, call)));
+                caller ->
+                        proposer.propose(
+                                field, request, caller, new QueryOutcome(field, request, call)));
     }
 
     /**
@@ -83,12 +85,12 @@ final class AuthService {
      * still add users or roles. If the call must wait, it drops the result, and repeats the query
      * when it has the memory.
      */
-    private final class Query implements Proposer.Outcome {
+    private final class QueryOutcome implements Proposer.Outcome {
         private final int field;
         private final MessageLite request;
         private final UnaryCall call;
 
-        Query(int field, MessageLite request, UnaryCall call) {
+        QueryOutcome(int field, MessageLite request, UnaryCall call) {
             this.field = field;
             this.request = request;
             this.call = call;
@@ -98,14 +100,15 @@ final class AuthService {
         public void applied(ApplyResult result) {
             int bytes = result instanceof ApplyResult.Done(_, var body) ? body.size() : 0;
             if (bytes <= SMALL_RESPONSE_BYTES
-                    || call.permit().reserveOrWait(bytes, () -> call.call().later(this::repeat))) {
+                    || call.permit()
+                            .reserveOrWait(bytes, () -> call.call().runLater(this::repeat))) {
                 Proposer.respond(call, result);
             }
         }
 
         private void repeat() {
             try {
-                query(field, request, call);
+                proposeQuery(field, request, call);
             } catch (RuntimeException | Error fault) {
                 call.failWith(fault);
             }
@@ -128,7 +131,7 @@ final class AuthService {
     }
 
     void addUser(AuthUserAddRequest request, UnaryCall call) {
-        slowly(
+        runOnPasswordThreads(
                 call,
                 () -> {
                     AuthNames.checkLength(request.getName());
@@ -139,7 +142,8 @@ final class AuthService {
                     // If the options are missing, add empty ones, because they are part of what is
                     // stored.
                     entry.setOptions(request.getOptions());
-                    administer(InternalRaftRequest.AUTH_USER_ADD_FIELD_NUMBER, entry.build(), call);
+                    proposeChange(
+                            InternalRaftRequest.AUTH_USER_ADD_FIELD_NUMBER, entry.build(), call);
                 });
     }
 
@@ -150,11 +154,11 @@ final class AuthService {
             call.refuse(refused);
             return;
         }
-        administer(InternalRaftRequest.AUTH_ROLE_ADD_FIELD_NUMBER, request, call);
+        proposeChange(InternalRaftRequest.AUTH_ROLE_ADD_FIELD_NUMBER, request, call);
     }
 
     void changePassword(AuthUserChangePasswordRequest request, UnaryCall call) {
-        slowly(
+        runOnPasswordThreads(
                 call,
                 () -> {
                     AuthUserChangePasswordRequest.Builder entry =
@@ -162,7 +166,7 @@ final class AuthService {
                     if (!request.getPassword().isEmpty()) {
                         entry.setHashedPassword(passwords.hash(request.getPassword()));
                     }
-                    administer(
+                    proposeChange(
                             InternalRaftRequest.AUTH_USER_CHANGE_PASSWORD_FIELD_NUMBER,
                             entry.build(),
                             call);
@@ -176,23 +180,26 @@ final class AuthService {
     void authenticate(AuthenticateRequest request, UnaryCall call) {
         member.readBarrier(
                 CallBarrier.pinning(
-                        call, () -> slowly(call, () -> checkThenPropose(request, call))));
+                        call,
+                        () ->
+                                runOnPasswordThreads(
+                                        call, () -> checkPasswordAndProposeLogin(request, call))));
     }
 
-    private void checkThenPropose(AuthenticateRequest request, UnaryCall call)
+    private void checkPasswordAndProposeLogin(AuthenticateRequest request, UnaryCall call)
             throws RefusedException {
         long authRevision = auth.checkPassword(request.getName(), request.getPassword());
         policy.checkLogin();
         InternalAuthenticateRequest entry =
                 InternalAuthenticateRequest.newBuilder()
                         .setName(request.getName())
-                        .setSimpleToken(auth.tokens().prefix())
+                        .setSimpleToken(auth.tokens().newPrefix())
                         .build();
-        proposer.write(
+        proposer.propose(
                 InternalRaftRequest.AUTHENTICATE_FIELD_NUMBER,
                 entry,
                 Caller.NOBODY,
-                new Authentication(request, authRevision, call));
+                new LoginOutcome(request, authRevision, call));
     }
 
     /** A step that uses a lot of CPU time. */
@@ -201,7 +208,7 @@ final class AuthService {
     }
 
     /** Runs a step on the password threads. Rejects the call if too many steps are waiting. */
-    private void slowly(UnaryCall call, SlowStep step) {
+    private void runOnPasswordThreads(UnaryCall call, SlowStep step) {
         try {
             call.permit().runOn(passwordThreads, () -> runUnlessAbandoned(call, step));
         } catch (RejectedExecutionException _) {
@@ -230,7 +237,7 @@ final class AuthService {
      * Receives the result of a login's log entry, and responds with the token. If users or
      * permissions have changed since the password was checked, it starts over.
      */
-    private final class Authentication implements Proposer.Outcome {
+    private final class LoginOutcome implements Proposer.Outcome {
         private final AuthenticateRequest request;
 
         /** The revision of the users and roles at which the password was checked. */
@@ -238,7 +245,7 @@ final class AuthService {
 
         private final UnaryCall call;
 
-        Authentication(AuthenticateRequest request, long authRevision, UnaryCall call) {
+        LoginOutcome(AuthenticateRequest request, long authRevision, UnaryCall call) {
             this.request = request;
             this.authRevision = authRevision;
             this.call = call;
@@ -247,11 +254,11 @@ final class AuthService {
         @Override
         public void applied(ApplyResult result) {
             if (!(result instanceof ApplyResult.Done(long storeRevision, ResponseBody body))) {
-                new Proposer.Response(call).applied(result);
+                new Proposer.Responder(call).applied(result);
             } else if (auth.revision() != authRevision) {
-                slowly(call, () -> checkThenPropose(request, call));
+                runOnPasswordThreads(call, () -> checkPasswordAndProposeLogin(request, call));
             } else {
-                slowly(call, () -> respond(storeRevision, body));
+                runOnPasswordThreads(call, () -> respond(storeRevision, body));
             }
         }
 
@@ -270,11 +277,11 @@ final class AuthService {
          * entry. A JWT is only signed here, which uses a lot of CPU time.
          */
         private void respond(long storeRevision, ResponseBody body) throws RefusedException {
-            String assigned =
+            String simpleToken =
                     body instanceof ResponseBody.MessageBody(AuthenticateResponse response)
                             ? response.getToken()
                             : "";
-            String token = auth.tokens().complete(assigned, request.getName(), authRevision);
+            String token = auth.tokens().complete(simpleToken, request.getName(), authRevision);
             AuthenticateResponse response =
                     AuthenticateResponse.newBuilder().setToken(token).build();
             call.respond(storeRevision, ResponseBody.of(response));

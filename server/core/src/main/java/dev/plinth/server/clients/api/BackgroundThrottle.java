@@ -13,12 +13,12 @@ final class BackgroundThrottle {
     /** While clients write, the transfer pauses after this many bytes. */
     static final int BURST_BYTES = 256 << 10;
 
-    static final long PAUSE_NANOS = 1_000_000;
+    static final long BURST_PAUSE_NANOS = 1_000_000;
 
     /** The pause after a step of a defragmentation. It is a few times as long as such a step. */
     static final long STEP_PAUSE_NANOS = 3_000_000;
 
-    /** For how long after a new entry was applied the member counts as busy. */
+    /** The member counts as busy for this long after it has applied a new entry. */
     static final long BUSY_NANOS = 100_000_000;
 
     /** Lets the thread wait. */
@@ -42,13 +42,13 @@ final class BackgroundThrottle {
     }
 
     /** Call this after each piece of the transfer. */
-    void sent(int bytes) throws InterruptedException {
+    void afterSending(int bytes) throws InterruptedException {
         burstBytes += bytes;
         if (burstBytes < BURST_BYTES) {
             return;
         }
         burstBytes = 0;
-        pauseIfBusy(PAUSE_NANOS);
+        pauseIfBusy(BURST_PAUSE_NANOS);
     }
 
     /**
@@ -60,12 +60,12 @@ final class BackgroundThrottle {
         long startNanos = clock.monotonicNanos();
         return () -> {
             if (clock.monotonicNanos() - startNanos < nanosLeft / 4) {
-                stepped();
+                afterStep();
             }
         };
     }
 
-    private void stepped() {
+    private void afterStep() {
         try {
             pauseIfBusy(STEP_PAUSE_NANOS);
         } catch (InterruptedException _) {

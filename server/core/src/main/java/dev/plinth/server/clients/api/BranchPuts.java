@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class BranchPuts {
     /**
-     * The size of one pair, or the total of several. {@code keyBytes} includes the objects of each
-     * decoded pair.
+     * The size of one pair, or the total of several. {@code keyBytes} includes the overhead of each
+     * decoded pair's Java objects.
      */
-    private record Sum(long keyBytes, long valueBytes) {
-        static final Sum NONE = new Sum(0, 0);
+    private record Size(long keyBytes, long valueBytes) {
+        static final Size NONE = new Size(0, 0);
 
         long bytes(RangeRequest range) {
             return keyBytes + (range.getKeysOnly() ? 0 : valueBytes);
@@ -38,10 +38,10 @@ final class BranchPuts {
      * For each key that is put, the sum of all pairs up to and including it; null until it is
      * needed.
      */
-    private @Nullable NavigableMap<ByteString, Sum> sums;
+    private @Nullable NavigableMap<ByteString, Size> runningTotals;
 
     /** The largest key size and the largest value size among the puts. */
-    private Sum largest = Sum.NONE;
+    private Size largest = Size.NONE;
 
     private BranchPuts(List<RequestOp> branch) {
         this.branch = branch;
@@ -62,39 +62,41 @@ final class BranchPuts {
         if (range.getCountOnly() || range.getRevision() > 0) {
             return 0;
         }
-        NavigableMap<ByteString, Sum> all = sums();
+        NavigableMap<ByteString, Size> totals = runningTotals();
         // The end is null for a single key, and empty for a range without an end.
         byte[] end = RangeQueries.end(range.getRangeEnd());
-        Map.Entry<ByteString, Sum> last;
+        Map.Entry<ByteString, Size> last;
         if (end == null) {
-            last = all.floorEntry(range.getKey());
+            last = totals.floorEntry(range.getKey());
         } else {
-            last = end.length == 0 ? all.lastEntry() : all.lowerEntry(range.getRangeEnd());
+            last = end.length == 0 ? totals.lastEntry() : totals.lowerEntry(range.getRangeEnd());
         }
-        long covered = bytes(last, range) - bytes(all.lowerEntry(range.getKey()), range);
-        long pairs = range.getLimit() > 0 ? Math.min(range.getLimit(), all.size()) : all.size();
-        return Math.clamp(covered, 0, pairs * largest.bytes(range));
+        long bytesInRange =
+                bytesUpTo(last, range) - bytesUpTo(totals.lowerEntry(range.getKey()), range);
+        long pairsMax =
+                range.getLimit() > 0 ? Math.min(range.getLimit(), totals.size()) : totals.size();
+        return Math.clamp(bytesInRange, 0, pairsMax * largest.bytes(range));
     }
 
-    private static long bytes(Map.@Nullable Entry<ByteString, Sum> upTo, RangeRequest range) {
+    private static long bytesUpTo(Map.@Nullable Entry<ByteString, Size> upTo, RangeRequest range) {
         return upTo == null ? 0 : upTo.getValue().bytes(range);
     }
 
-    private NavigableMap<ByteString, Sum> sums() {
-        if (sums != null) {
-            return sums;
+    private NavigableMap<ByteString, Size> runningTotals() {
+        if (runningTotals != null) {
+            return runningTotals;
         }
-        NavigableMap<ByteString, Sum> all =
+        NavigableMap<ByteString, Size> all =
                 new TreeMap<>(ByteString.unsignedLexicographicalComparator());
         collect(branch, all);
-        Sum sum = Sum.NONE;
-        for (Map.Entry<ByteString, Sum> entry : all.entrySet()) {
-            Sum pair = entry.getValue();
+        Size sum = Size.NONE;
+        for (Map.Entry<ByteString, Size> entry : all.entrySet()) {
+            Size pair = entry.getValue();
             largest = max(largest, pair);
-            sum = new Sum(sum.keyBytes() + pair.keyBytes(), sum.valueBytes() + pair.valueBytes());
+            sum = new Size(sum.keyBytes() + pair.keyBytes(), sum.valueBytes() + pair.valueBytes());
             entry.setValue(sum);
         }
-        sums = all;
+        runningTotals = all;
         return all;
     }
 
@@ -102,13 +104,13 @@ final class BranchPuts {
      * Adds the size of each put in {@code ops} to {@code pairs}. If a key is put several times, the
      * larger sizes count.
      */
-    private static void collect(List<RequestOp> ops, Map<ByteString, Sum> pairs) {
+    private static void collect(List<RequestOp> ops, Map<ByteString, Size> pairs) {
         for (RequestOp op : ops) {
             if (op.hasRequestPut()) {
                 PutRequest put = op.getRequestPut();
-                long keyBytes = (long) put.getKey().size() + RangeSize.DECODED_BYTES;
+                long keyBytes = (long) put.getKey().size() + RangeSize.DECODED_PAIR_OVERHEAD_BYTES;
                 pairs.merge(
-                        put.getKey(), new Sum(keyBytes, put.getValue().size()), BranchPuts::max);
+                        put.getKey(), new Size(keyBytes, put.getValue().size()), BranchPuts::max);
             } else if (op.hasRequestTxn()) {
                 collect(op.getRequestTxn().getSuccessList(), pairs);
                 collect(op.getRequestTxn().getFailureList(), pairs);
@@ -116,8 +118,8 @@ final class BranchPuts {
         }
     }
 
-    private static Sum max(Sum a, Sum b) {
-        return new Sum(
+    private static Size max(Size a, Size b) {
+        return new Size(
                 Math.max(a.keyBytes(), b.keyBytes()), Math.max(a.valueBytes(), b.valueBytes()));
     }
 }

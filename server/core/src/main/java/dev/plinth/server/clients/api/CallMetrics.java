@@ -25,10 +25,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts calls, their messages, sizes and results, under the same names as etcd. Any thread.
+ * Counts calls, their messages, sizes and results, under the same names as etcd. A member that
+ * stops also uses this class to wait for its running calls ({@link #endOfFiniteCalls}). Any thread.
  *
- * <p>A call costs some additions. The counters for each combination of labels are looked up only
- * once per method.
+ * <p>A call only increments a few counters. The counters for each combination of labels are looked
+ * up only once per method.
  */
 public final class CallMetrics {
     private static final Buckets CALL_SECONDS =
@@ -61,13 +62,13 @@ public final class CallMetrics {
     /**
      * The methods whose calls end by themselves. A member that stops waits for their running calls.
      */
-    private final List<LazyMethod> finite = new ArrayList<>();
+    private final List<LazyMeter> finiteMethods = new ArrayList<>();
 
     /** The latch of {@link #endOfFiniteCalls}; null until the member stops. */
-    private volatile @Nullable CountDownLatch awaitedEnd;
+    private volatile @Nullable CountDownLatch finiteCallsEnded;
 
-    private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
-    private final Map<String, Counter> streamClients = new ConcurrentHashMap<>();
+    private final Map<String, Counter> unaryRequestsByVersion = new ConcurrentHashMap<>();
+    private final Map<String, Counter> streamRequestsByVersion = new ConcurrentHashMap<>();
     private final Labeled<Counter> started;
     private final Labeled<Counter> received;
     private final Labeled<Counter> sent;
@@ -144,20 +145,20 @@ public final class CallMetrics {
     /**
      * Returns the meter of a method. Its series are created only at the first call or the first
      * scrape, because all methods together have about a thousand series. Most clusters never call
-     * Plinth's own services, so their series appear only after a call, except for those of {@link
+     * Plinth's own services, so a scrape does not create their series, except for those of {@link
      * InsightCalls}.
      */
-    public Meter of(MethodDescriptor<?, ?> method) {
+    public Meter meterFor(MethodDescriptor<?, ?> method) {
         String service = String.valueOf(method.getServiceName());
         boolean isRare = service.startsWith("plinth.") && !service.equals(InsightCalls.SERVICE);
-        LazyMethod lazy = new LazyMethod(method);
+        LazyMeter lazy = new LazyMeter(method);
         if (isRare) {
             return lazy;
         }
-        metrics.beforeReading(lazy::make);
+        metrics.registerLazily(lazy::getOrCreate);
         if (!OPEN_ENDED.contains(String.valueOf(method.getBareMethodName()))) {
-            synchronized (finite) {
-                finite.add(lazy);
+            synchronized (finiteMethods) {
+                finiteMethods.add(lazy);
             }
         }
         return lazy;
@@ -165,24 +166,24 @@ public final class CallMetrics {
 
     /** Whether a call is running that will end by itself, unlike a watch or the wait for a lock. */
     private boolean hasFiniteCalls() {
-        synchronized (finite) {
-            return finite.stream().anyMatch(LazyMethod::hasRunningCalls);
+        synchronized (finiteMethods) {
+            return finiteMethods.stream().anyMatch(LazyMeter::hasRunningCalls);
         }
     }
 
     /**
-     * Returns a latch that opens when no call is running that will end by itself. A member that
-     * stops waits for it.
+     * Returns a latch that opens once all calls of the {@link #finiteMethods} have ended. A
+     * stopping member waits for it.
      */
     public CountDownLatch endOfFiniteCalls() {
         CountDownLatch latch = new CountDownLatch(1);
-        awaitedEnd = latch;
+        finiteCallsEnded = latch;
         openLatchIfIdle();
         return latch;
     }
 
     private void openLatchIfIdle() {
-        CountDownLatch latch = awaitedEnd;
+        CountDownLatch latch = finiteCallsEnded;
         if (latch != null && latch.getCount() > 0 && !hasFiniteCalls()) {
             latch.countDown();
         }
@@ -192,34 +193,36 @@ public final class CallMetrics {
      * Returns the counter of requests for a client's API version. Beyond the limit, new versions
      * count as unknown. Characters that are not ASCII are replaced in the label.
      */
-    private Counter client(Method method, @Nullable String version) {
-        String named = version == null ? UNKNOWN : version;
-        Map<String, Counter> clients = method.isUnary ? unaryClients : streamClients;
-        Counter known = clients.get(named);
+    private Counter requestCounter(MethodMeter method, @Nullable String version) {
+        String versionLabel = version == null ? UNKNOWN : version;
+        Map<String, Counter> countersByVersion =
+                method.isUnary ? unaryRequestsByVersion : streamRequestsByVersion;
+        Counter known = countersByVersion.get(versionLabel);
         if (known != null) {
             return known;
         }
         String kind = method.isUnary ? "unary" : "stream";
-        return unaryClients.size() + streamClients.size() < CLIENT_VERSIONS_MAX
-                ? clients.computeIfAbsent(
-                        named,
+        return unaryRequestsByVersion.size() + streamRequestsByVersion.size() < CLIENT_VERSIONS_MAX
+                ? countersByVersion.computeIfAbsent(
+                        versionLabel,
                         _ ->
                                 clientRequests.with(
-                                        kind, new String(named.getBytes(ISO_8859_1), US_ASCII)))
+                                        kind,
+                                        new String(versionLabel.getBytes(ISO_8859_1), US_ASCII)))
                 : clientRequests.with(kind, UNKNOWN);
     }
 
     /** The meter of a method whose series may not exist yet. */
-    private final class LazyMethod implements Meter {
+    private final class LazyMeter implements Meter {
         private final MethodDescriptor<?, ?> descriptor;
-        private volatile @Nullable Method counted;
+        private volatile @Nullable MethodMeter delegate;
 
-        LazyMethod(MethodDescriptor<?, ?> descriptor) {
+        LazyMeter(MethodDescriptor<?, ?> descriptor) {
             this.descriptor = descriptor;
         }
 
         boolean hasRunningCalls() {
-            Method method = counted;
+            MethodMeter method = delegate;
             return method != null
                     && Stream.of(method.outcomes).mapToLong(Counter::value).sum()
                             < method.startedCalls.value();
@@ -229,23 +232,23 @@ public final class CallMetrics {
          * Creates the series if necessary. A race does no harm, because both threads get the same
          * counters from the registry.
          */
-        Method make() {
-            Method method = counted;
+        MethodMeter getOrCreate() {
+            MethodMeter method = delegate;
             if (method == null) {
-                method = new Method(descriptor);
-                counted = method;
+                method = new MethodMeter(descriptor);
+                delegate = method;
             }
             return method;
         }
 
         @Override
-        public Meter started(Headers headers) {
-            return make().started(headers);
+        public Meter onCallStarted(Headers headers) {
+            return getOrCreate().onCallStarted(headers);
         }
     }
 
     /** The meter of one gRPC method, with its counters. */
-    private final class Method implements Meter {
+    private final class MethodMeter implements Meter {
         final boolean isUnary;
         final Counter startedCalls;
         final Counter receivedMessages;
@@ -258,7 +261,7 @@ public final class CallMetrics {
         private final String[] labels;
         private final Counter[] outcomes = new Counter[Status.Code.values().length];
 
-        Method(MethodDescriptor<?, ?> descriptor) {
+        MethodMeter(MethodDescriptor<?, ?> descriptor) {
             String service = String.valueOf(descriptor.getServiceName());
             String name = String.valueOf(descriptor.getBareMethodName());
             isUnary = descriptor.getType() == MethodDescriptor.MethodType.UNARY;
@@ -280,8 +283,8 @@ public final class CallMetrics {
         }
 
         @Override
-        public Meter started(Headers headers) {
-            client(this, headers.get("client-api-version")).increment();
+        public Meter onCallStarted(Headers headers) {
+            requestCounter(this, headers.get("client-api-version")).increment();
             startedCalls.increment();
             return seconds == null
                     ? this
@@ -289,23 +292,23 @@ public final class CallMetrics {
         }
 
         @Override
-        public void announced() {
+        public void onRequestAnnounced() {
             receivedMessages.increment();
         }
 
         @Override
-        public void received(int bytes) {
+        public void onRequestReceived(int bytes) {
             receivedBytes.add(bytes);
         }
 
         @Override
-        public void sent(int bytes) {
+        public void onResponseSent(int bytes) {
             sentMessages.increment();
             sentBytes.add(bytes);
         }
 
         @Override
-        public void ended(Status status) {
+        public void onCallEnded(Status status) {
             outcomes[outcome(status).value()].increment();
             openLatchIfIdle();
             if (streamApi != null && isStreamFailure(status)) {
@@ -346,26 +349,26 @@ public final class CallMetrics {
      * as in etcd, whose alerts treat {@code Unavailable} as a server problem.
      */
     private static Status.Code outcome(Status status) {
-        return status.getCode() == Status.Code.UNAVAILABLE && !ErrorMapping.isResponse(status)
+        return status.getCode() == Status.Code.UNAVAILABLE && !ErrorMapping.isFromService(status)
                 ? Status.Code.CANCELLED
                 : status.getCode();
     }
 
     /**
-     * Whether etcd counts this as a failure of the stream. It leaves out streams that the client
-     * has ended or sent too large a message on, and errors that a service has returned.
+     * Whether etcd counts this as a failure of the stream. It does not count a stream that the
+     * client has ended, a message that was too large, or an error that a service has returned.
      */
     private static boolean isStreamFailure(Status status) {
         return switch (outcome(status)) {
             case OK, CANCELLED, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED -> false;
-            default -> !ErrorMapping.isResponse(status);
+            default -> !ErrorMapping.isFromService(status);
         };
     }
 
     /** Measures the duration of one call. */
     private record Timer(Histogram seconds, Clock clock, long startNanos) implements Meter {
         @Override
-        public void ended(Status status) {
+        public void onCallEnded(Status status) {
             seconds.observeNanos(clock.monotonicNanos() - startNanos);
         }
     }

@@ -48,6 +48,7 @@ final class ClusterService {
 
     void memberList(MemberListRequest request, UnaryCall call) {
         if (request.getLinearizable()) {
+            // Pinning keeps the call's memory charged during the wait, even if the client cancels.
             member.readBarrier(CallBarrier.pinning(call, () -> checkUserAndList(call)));
         } else {
             checkUserAndList(call);
@@ -64,19 +65,19 @@ final class ClusterService {
     }
 
     private void respondMembers(UnaryCall call) {
-        var response = MemberListResponse.newBuilder().addAllMembers(messages(member.members()));
+        var response = MemberListResponse.newBuilder().addAllMembers(toProtos(member.members()));
         call.respond(/* revision= */ 0, ResponseBody.of(response.build()));
     }
 
     void memberAdd(MemberAddRequest request, UnaryCall call) throws RefusedException {
-        List<String> urls = validated(request.getPeerURLsList());
+        List<String> urls = normalizeUrls(request.getPeerURLsList());
         asAdmin(
                 call,
                 () -> cluster.add(urls, request.getIsLearner()),
                 added ->
                         MemberAddResponse.newBuilder()
-                                .setMember(message(added.member()))
-                                .addAllMembers(messages(added.members()))
+                                .setMember(toProto(added.member()))
+                                .addAllMembers(toProtos(added.members()))
                                 .build());
     }
 
@@ -85,7 +86,7 @@ final class ClusterService {
                 call,
                 () -> cluster.remove(request.getID()),
                 members ->
-                        MemberRemoveResponse.newBuilder().addAllMembers(messages(members)).build());
+                        MemberRemoveResponse.newBuilder().addAllMembers(toProtos(members)).build());
     }
 
     /** Changes a member's peer URLs. As in etcd, they are not validated. */
@@ -95,7 +96,7 @@ final class ClusterService {
                 call,
                 () -> cluster.update(request.getID(), urls),
                 members ->
-                        MemberUpdateResponse.newBuilder().addAllMembers(messages(members)).build());
+                        MemberUpdateResponse.newBuilder().addAllMembers(toProtos(members)).build());
     }
 
     void memberPromote(MemberPromoteRequest request, UnaryCall call) {
@@ -106,11 +107,11 @@ final class ClusterService {
                 () -> cluster.promote(request.getID(), token),
                 members ->
                         MemberPromoteResponse.newBuilder()
-                                .addAllMembers(messages(members))
+                                .addAllMembers(toProtos(members))
                                 .build());
     }
 
-    private static List<String> validated(List<String> urls) throws RefusedException {
+    private static List<String> normalizeUrls(List<String> urls) throws RefusedException {
         if (urls.isEmpty()) {
             throw RefusedException.of(EtcdError.MEMBER_BAD_URLS);
         }
@@ -146,11 +147,11 @@ final class ClusterService {
                 });
     }
 
-    private static List<Member> messages(List<ClusterMember> members) {
-        return members.stream().map(ClusterService::message).toList();
+    private static List<Member> toProtos(List<ClusterMember> members) {
+        return members.stream().map(ClusterService::toProto).toList();
     }
 
-    private static Member message(ClusterMember member) {
+    private static Member toProto(ClusterMember member) {
         return Member.newBuilder()
                 .setID(member.id())
                 .setName(member.name())

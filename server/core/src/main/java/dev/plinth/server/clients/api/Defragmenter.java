@@ -23,7 +23,7 @@ public final class Defragmenter {
     private final LocalMember member;
     private final Supplier<Backend> backend;
     private final Clock clock;
-    private final Histogram seconds;
+    private final Histogram durationHistogram;
     private final Gauge inFlight;
     private final Log log;
 
@@ -33,7 +33,7 @@ public final class Defragmenter {
         this.log = context.measurements().log();
         this.clock = context.measurements().clock();
         Metrics metrics = context.measurements().metrics();
-        this.seconds =
+        this.durationHistogram =
                 metrics.histogram(
                         "etcd_disk_backend_defrag_duration_seconds",
                         "The latency distribution of backend defragmentation.",
@@ -49,8 +49,8 @@ public final class Defragmenter {
      * Defragments the database. If a leader's snapshot replaces it meanwhile, starts over with the
      * new one.
      *
-     * @param nanosLeft the time until the caller's deadline. In its first quarter, the work pauses
-     *     while clients write
+     * @param nanosLeft the time until the caller's deadline. In the first quarter of that time, the
+     *     work pauses for clients' writes. After that, it runs at full speed
      * @throws RefusedException if the member stops
      */
     public void run(long nanosLeft) throws RefusedException {
@@ -58,28 +58,29 @@ public final class Defragmenter {
         inFlight.add(1);
         log.info("starting defragment");
         try {
-            Backend present = backend.get();
-            SpaceLog.Sizes before = SpaceLog.defragmenting(present, log);
-            BackgroundThrottle pace =
+            Backend current = backend.get();
+            SpaceLog.Sizes before = SpaceLog.logDefragmentationStart(current, log);
+            BackgroundThrottle throttle =
                     new BackgroundThrottle(
                             member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
-            Runnable betweenSteps = pace.betweenSteps(nanosLeft);
-            while (!present.defragment(betweenSteps)) {
+            Runnable betweenSteps = throttle.betweenSteps(nanosLeft);
+            while (!current.defragment(betweenSteps)) {
                 Backend next = backend.get();
-                if (next == present) {
+                if (next == current) {
                     // The database was closed and not replaced, so the member is stopping.
                     throw RefusedException.of(EtcdError.STOPPED);
                 }
-                present = next;
+                current = next;
             }
-            SpaceLog.defragmented(present, before, clock.monotonicNanos() - startNanos, log);
+            SpaceLog.logDefragmentationEnd(
+                    current, before, clock.monotonicNanos() - startNanos, log);
             log.info("finished defragment");
         } catch (RefusedException | RuntimeException e) {
             log.warn("failed to defragment", "error", e);
             throw e;
         } finally {
             inFlight.add(-1);
-            seconds.observeNanos(clock.monotonicNanos() - startNanos);
+            durationHistogram.observeNanos(clock.monotonicNanos() - startNanos);
         }
     }
 }

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
  * the status.
  */
 final class EarlyCommits {
-    /** The longest wait of {@link #caughtUp}. */
+    /** The longest wait of {@link #catchUpBestEffort}. */
     private static final long WAIT_NANOS = 500_000_000L;
 
     private EarlyCommits() {}
@@ -23,28 +23,34 @@ final class EarlyCommits {
      * revocation would not be enough, because a new grant can follow it.
      */
     static boolean isInDoubt(long lease, LocalMember member, Lessor lessor) {
-        // Look for a pending revocation first. It is forgotten once it is applied, so the other
-        // order could miss it in both checks.
+        // Check for a pending revocation first. The other order would miss a revocation that is
+        // applied between the two checks: the first check would still find the lease, and the
+        // second would find no pending revocation.
         return member.revocationIndex(lease) != 0 || !lessor.exists(lease);
     }
 
     /**
-     * Waits until this member can tell a lease's time to live, and then calls the barrier. It waits
-     * for all acknowledged entries in three cases: the lease {@linkplain #isInDoubt is in doubt};
-     * the keys are wanted, and any entry can attach one; or the lessor is not primary, and a new
-     * leader does not know which entries of earlier terms are revocations. Otherwise it waits only
-     * for the entries that it knows to be committed.
+     * Waits until this member can tell a lease's time to live, and then calls the callback. Usually
+     * it waits only for the entries that it knows to be committed. In three cases it waits for all
+     * acknowledged entries:
+     *
+     * <ul>
+     *   <li>The lease {@linkplain #isInDoubt is in doubt}.
+     *   <li>The lease's keys are wanted. Any entry can attach a key.
+     *   <li>The lessor is not primary. A new leader does not know which entries of earlier terms
+     *       are revocations.
+     * </ul>
      */
     static void awaitTimeToLive(
             long lease,
             boolean withKeys,
             LocalMember member,
             Lessor lessor,
-            BarrierCallback barrier) {
+            BarrierCallback callback) {
         if (withKeys || !lessor.isPrimary() || isInDoubt(lease, member, lessor)) {
-            awaitAcknowledged(member, barrier);
+            awaitAcknowledged(member, callback);
         } else {
-            member.awaitApplied(member.committedIndex(), LeaseRenewal.APPLIED_WAIT_NANOS, barrier);
+            member.awaitApplied(member.committedIndex(), LeaseRenewal.APPLIED_WAIT_NANOS, callback);
         }
     }
 
@@ -54,13 +60,13 @@ final class EarlyCommits {
      * Waiting for all entries that they are allowed to commit could take longer, because those
      * entries may not have reached them yet.
      */
-    static void awaitAcknowledged(LocalMember member, BarrierCallback barrier) {
+    static void awaitAcknowledged(LocalMember member, BarrierCallback callback) {
         // The visible index is the last entry that any member may have applied.
         long visible = member.visibleIndex();
         if (visible > member.committedIndex()) {
-            member.readBarrier(barrier);
+            member.readBarrier(callback);
         } else {
-            member.awaitApplied(visible, LeaseRenewal.APPLIED_WAIT_NANOS, barrier);
+            member.awaitApplied(visible, LeaseRenewal.APPLIED_WAIT_NANOS, callback);
         }
     }
 
@@ -71,7 +77,7 @@ final class EarlyCommits {
      * They must also work while nothing can be committed, so the future never fails. It completes
      * at once, or later on the apply loop or the raft loop.
      */
-    static CompletableFuture<Void> caughtUp(LocalMember member) {
+    static CompletableFuture<Void> catchUpBestEffort(LocalMember member) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         long visible = member.visibleIndex();
         if (visible <= member.committedIndex()) {

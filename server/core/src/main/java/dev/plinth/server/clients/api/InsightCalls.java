@@ -16,7 +16,7 @@ import io.grpc.protobuf.ProtoUtils;
  * gateway and the console all have the same documents. A reader ignores fields that it does not
  * know.
  *
- * <p>Extensions serve these methods, and only to root.
+ * <p>The member's optional modules (its extensions) serve these methods, and only to the user root.
  */
 public final class InsightCalls {
     public static final String SERVICE = "plinth.Insight";

@@ -6,7 +6,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.activity.KeptRequest;
+import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread at a time works on it.
  */
-final class KvCall extends UnaryCall implements Proposal, KeptRequest, CancellationCheck {
+final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, CancellationCheck {
     enum Kind {
         RANGE(/* field= */ 0, RequestDecoder.of(KVGrpc.getRangeMethod())),
         PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
@@ -85,22 +85,22 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     boolean hasManyOperations;
 
     /** Whether the call has moved from its event loop to the read pool. */
-    boolean isOnPool;
+    boolean isOnReadPool;
 
     /** Whether the call has already waited once for this member to apply all committed entries. */
     boolean isCaughtUp;
 
     /** Whether an attempt to read has counted this range in the metrics. */
-    boolean hasBegunToRead;
+    boolean isCountedInMetrics;
 
     /** Whether this is a read that is scheduled on its own, and not as a short call. */
     boolean isLongRead;
 
     /**
-     * The part of the response's reserved memory that is for the stored values which puts with
-     * {@code ignore_value} write again.
+     * A put with {@code ignore_value} writes the stored value again. This is how much of the
+     * response's reserved memory is for such values.
      */
-    long keptBytes;
+    long keptValueBytes;
 
     /**
      * The caller's flow: the unit to which the scheduler gives a fair share. Null until it is
@@ -122,7 +122,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     public byte[] arrayFor(int bytes) {
         return kind == Kind.RANGE
                 ? new byte[bytes]
-                : EntryWriter.reserve(kind.field, bytes, admission.hasUsers());
+                : EntryWriter.allocate(kind.field, bytes, admission.isAuthEnabled());
     }
 
     @Override
@@ -136,31 +136,31 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         offset = reader().offset();
         length = reader().length();
         if (kind == Kind.PUT) {
-            summary = FastPathWrite.put(array, offset, offset + length);
+            summary = FastPathWrite.summarizePut(array, offset, offset + length);
         } else if (kind == Kind.TXN) {
             // On the fast path, each branch has at most one operation. Leave room for these two, so
             // that the total stays within SHORT_TXN_OPERATIONS.
             int comparesMax =
                     Math.min(admission.txnOperationsMax(), Admission.SHORT_TXN_OPERATIONS - 2);
-            summary = FastPathWrite.txn(array, offset, offset + length, comparesMax);
+            summary = FastPathWrite.summarizeTxn(array, offset, offset + length, comparesMax);
         }
         if (!isFastPath()) {
             decode();
         }
         if (isRead) {
-            // While it arrived, a long transaction may have taken a scheduler's turn as a write. It
+            // A long transaction may take a turn as a write before its body has arrived. This one
             // has turned out to be a read, so give that turn back.
             permit().giveUpTurn();
         }
         // Keep the request for the log of slow calls. For a write, this object decodes it on
         // demand.
-        asks(isRead ? message() : this);
+        recordRequest(isRead ? message() : this);
         admission.proceed(this);
     }
 
     @Override
     public boolean takeEarlyTurnOrWait(int bytes) {
-        return kind == Kind.RANGE || admission.waits().earlyTurn(this, bytes);
+        return kind == Kind.RANGE || admission.waits().takeEarlyTurnOrWait(this, bytes);
     }
 
     @Override
@@ -170,9 +170,9 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
 
     /** Reports what a read has cost to the scheduler, just before the response. */
     @Override
-    protected void worked(long bytes, long readNanos) {
+    protected void onWorkDone(long bytes, long readNanos) {
         if (flow != null && isLongRead) {
-            flow.hasRead(bytes, readNanos);
+            flow.recordRead(bytes, readNanos);
         } else if (flow != null && isRead) {
             flow.addToBatch(Costs.ofSent(bytes));
         }
@@ -180,12 +180,12 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
 
     /**
      * Throws if the store stops, the deadline has passed or the client has cancelled. Long work
-     * calls this from time to time; it is not a step of the admission. It checks only on the read
-     * pool, because only work there can be long. A store that stops interrupts its tasks there.
+     * calls this from time to time. It checks only on the read pool, because only work there can be
+     * long. When a store stops, it interrupts its tasks on that pool.
      */
     @Override
-    public void pass() {
-        if (!isOnPool) {
+    public void throwIfCancelled() {
+        if (!isOnReadPool) {
             return;
         }
         if (Thread.currentThread().isInterrupted()) {
@@ -214,7 +214,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
                 + switch (message()) {
                     case DeleteRangeRequest delete when !delete.getRangeEnd().isEmpty() ->
                             Costs.UNKNOWN;
-                    case TxnRequest txn when hasManyOperations || ResponseSizes.isLong(txn) ->
+                    case TxnRequest txn when hasManyOperations || ResponseSizes.hasKeyRanges(txn) ->
                             Costs.UNKNOWN;
                     case TxnRequest txn ->
                             Costs.SHORT_CALL
@@ -243,7 +243,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         Message corrected = QuotaNormalizer.corrected(decoded);
         if (corrected != null) {
             replaceWith(corrected);
-        } else if (!PlainEncoding.isUsedBy(decoded, length)) {
+        } else if (!PlainEncoding.isPlain(decoded, length)) {
             // Other members might not decode these bytes like we do.
             replaceWith(decoded);
         }
@@ -287,8 +287,8 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     }
 
     /**
-     * Whether the response may be more than a few numbers. That is so for all but a put without
-     * {@code prev_kv}, and a transaction on the fast path without a get.
+     * Whether the response may be more than a few numbers. This is false in only two cases: for a
+     * put without {@code prev_kv}, and for a fast-path transaction without a get.
      */
     boolean returnsPairs() {
         return isFastPath()
@@ -303,8 +303,8 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     }
 
     @Override
-    public boolean mayReturn(long bytes) {
-        return admission.waits().mayReturn(this, bytes);
+    public boolean hasMemoryForResponse(long bytes) {
+        return admission.waits().tryResizeResponseReservation(this, bytes);
     }
 
     /**
@@ -314,7 +314,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     void finishEntry(long id) {
         requestId = id;
         entryLength = EntryWriter.length(offset + length, id, caller);
-        array = EntryWriter.finish(array, offset + length, id, caller);
+        array = EntryWriter.appendHeader(array, offset + length, id, caller);
         // Drops the decoded request. Each young garbage collection would have to copy it while the
         // call waits for the log.
         message = null;
@@ -346,8 +346,8 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         admission.proposer().release(array, /* failure= */ null);
         Proposer.respond(this, result);
         message = null;
-        // A call that has waited long is in the old generation, and its reference would get the
-        // request promoted too.
+        // Drop the array. A call that has waited long is in the heap's old generation, and a
+        // reference from there would get the array promoted too.
         array = NO_REQUEST;
     }
 

@@ -38,12 +38,12 @@ final class KvService {
      * The response of a read-only transaction is built in memory if it takes at most a quarter of
      * the budget. A larger one is sent in pieces.
      */
-    private static final int WHOLE_TXN_BUDGET_PARTS = 4;
+    private static final int TXN_BUDGET_DIVISOR = 4;
 
     private final KeyValueStore store;
 
     private final Proposer proposer;
-    private final TxnExecutor executor;
+    private final TxnExecutor txnExecutor;
 
     private final Callers callers;
     private final AuthStore auth;
@@ -52,7 +52,7 @@ final class KvService {
     private final MemoryBudget memory;
 
     /** For work that may block for long. */
-    private final Executor computations;
+    private final Executor blockingExecutor;
 
     private final ServiceContext context;
     private final Supplier<Backend> backend;
@@ -69,23 +69,23 @@ final class KvService {
         this.proposer = proposer;
 
         this.recorder = context.measurements().recorder();
-        this.executor =
+        this.txnExecutor =
                 new TxnExecutor(
                         context.state().lessor(),
                         new NamespaceCheck(store.quotas()),
                         recorder.operations());
-        executor.showLeasesIf(context.state().member()::showsLeasesOfKeys);
+        txnExecutor.showLeasesIf(context.state().member()::showsLeasesOfKeys);
 
         this.memory = context.memory();
 
-        this.computations = context.threads().computations();
+        this.blockingExecutor = context.threads().computations();
         this.context = context;
         this.backend = context.state().backend();
         this.clock = context.measurements().clock();
     }
 
-    TxnExecutor executor() {
-        return executor;
+    TxnExecutor txnExecutor() {
+        return txnExecutor;
     }
 
     /**
@@ -99,11 +99,11 @@ final class KvService {
             return;
         }
         rights.check(range, call.caller);
-        if (!call.hasBegunToRead) {
-            call.hasBegunToRead = true;
+        if (!call.isCountedInMetrics) {
+            call.isCountedInMetrics = true;
             // Count the range once, at its first attempt, because etcd also counts ranges that
             // fail.
-            recorder.operations().range();
+            recorder.operations().recordRange();
         }
         new RangeRead(context, range, call.caller, call, retry).run();
     }
@@ -114,11 +114,14 @@ final class KvService {
         long startNanos = clock.monotonicNanos();
         try (ReadView view = store.read()) {
 
-            long bytes = memory.isBounded() ? ResponseSizes.readBytes(request, view, call) : 0;
-            if (bytes > memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS) {
-                readLongTxn(request, caller, call, view, retry);
+            long bytes =
+                    memory.isBounded()
+                            ? ResponseSizes.readOnlyResponseBytes(request, view, call)
+                            : 0;
+            if (bytes > memory.limitBytes() / TXN_BUDGET_DIVISOR) {
+                readTxnInPieces(request, caller, call, view, retry);
             } else if (call.permit().reserveOrWait(bytes, retry)) {
-                ApplyResult.Done done = executor.read(request, view, call);
+                ApplyResult.Done done = txnExecutor.read(request, view, call);
                 auth.checkUnchanged(caller);
                 recordRead(request, call, startNanos, done.body().size());
                 call.respond(done.revision(), done.body());
@@ -127,7 +130,7 @@ final class KvService {
     }
 
     /** Sends the response of a read-only transaction in pieces; see {@link PacedTxn}. */
-    private void readLongTxn(
+    private void readTxnInPieces(
             TxnRequest request, Caller caller, KvCall call, ReadView view, Runnable retry)
             throws RefusedException {
         long startNanos = clock.monotonicNanos();
@@ -135,25 +138,25 @@ final class KvService {
         TxnRequest outline = PacedTxn.outline(request);
         long pieceBytes =
                 Math.min(
-                        PacedRange.pieceBytes(context.limits().requestBytesMax()),
-                        memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS);
-        long outlineBytes = ResponseSizes.readBytes(outline, view, call);
+                        PacedRange.memoryPerPiece(context.limits().requestBytesMax()),
+                        memory.limitBytes() / TXN_BUDGET_DIVISOR);
+        long outlineBytes = ResponseSizes.readOnlyResponseBytes(outline, view, call);
         if (!call.permit().reserveOrWait(outlineBytes + pieceBytes, retry)) {
             return;
         }
-        TxnResponse outlined = executor.response(outline, view, call);
+        TxnResponse outlineResponse = txnExecutor.readAsMessage(outline, view, call);
         auth.checkUnchanged(caller);
         long revision = view.revision();
-        PacedTxn body = PacedTxn.of(context, request, outlined, view, call);
+        PacedTxn body = PacedTxn.of(context, request, outlineResponse, view, call);
         if (body == null) {
             // A revision was compacted just now.
             retry.run();
-        } else if (call.refusesSize(revision, body.bytes())) {
+        } else if (call.refuseIfTooLarge(revision, body.sizeAsLong())) {
             body.close();
         } else {
             // A slow client may hold this memory for long, so shrink it from the worst case to the
             // real need.
-            long heldBytes = outlineBytes + Math.min(pieceBytes, body.pieceBytes());
+            long heldBytes = outlineBytes + Math.min(pieceBytes, body.memoryPerPiece());
             call.permit().shrinkResponseTo(heldBytes);
             call.permit().countUnread(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
             recordRead(request, call, startNanos, body.size());
@@ -163,9 +166,8 @@ final class KvService {
 
     private void recordRead(TxnRequest request, UnaryCall call, long startNanos, int bytes) {
         long doneNanos = clock.monotonicNanos();
-        // This only records the times, for the log of slow calls.
-        call.read(startNanos, doneNanos);
-        recorder.read(
+        call.recordReadTimes(startNanos, doneNanos);
+        recorder.recordRead(
                 "txn",
                 request,
                 request.getSuccessCount(),
@@ -179,11 +181,11 @@ final class KvService {
                 call,
                 caller -> {
                     auth.checkAdmin(caller);
-                    proposer.write(
+                    proposer.propose(
                             InternalRaftRequest.COMPACTION_FIELD_NUMBER,
                             request,
                             caller,
-                            new Compaction(request.getPhysical(), call));
+                            new CompactionResponder(request.getPhysical(), call));
                 });
     }
 
@@ -191,11 +193,11 @@ final class KvService {
      * Responds when the compaction is accepted or, if the caller has asked for a physical
      * compaction, when the old revisions are deleted.
      */
-    private final class Compaction implements Proposer.Outcome {
+    private final class CompactionResponder implements Proposer.Outcome {
         private final boolean physical;
         private final UnaryCall call;
 
-        Compaction(boolean physical, UnaryCall call) {
+        CompactionResponder(boolean physical, UnaryCall call) {
             this.physical = physical;
             this.call = call;
         }
@@ -204,11 +206,11 @@ final class KvService {
         public void applied(ApplyResult result) {
             switch (result) {
                 case ApplyResult.Compacted(long revision, CompletionStage<Void> done) ->
-                        after(done, () -> call.respond(revision, ResponseBody.EMPTY));
+                        respondWhenDone(done, () -> call.respond(revision, ResponseBody.EMPTY));
                 case ApplyResult.Refused(RefusedException reason)
                         when reason.error() == EtcdError.COMPACTED ->
                         // The earlier compaction may still be freeing its space.
-                        after(store.compactionBarrier(), () -> call.refuse(reason));
+                        respondWhenDone(store.compactionBarrier(), () -> call.refuse(reason));
                 case ApplyResult.Refused(RefusedException reason) -> call.refuse(reason);
                 case ApplyResult.Done(long revision, ResponseBody body) ->
                         call.respond(revision, body);
@@ -226,7 +228,7 @@ final class KvService {
         }
 
         /** Responds at once or, for a physical compaction, after the stage has completed. */
-        private void after(CompletionStage<Void> stage, Runnable response) {
+        private void respondWhenDone(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
                 // The pin keeps the call's memory charged during the wait, even if it is cancelled.
                 call.permit().pin();
@@ -241,7 +243,7 @@ final class KvService {
                                 commitThen(response);
                             }
                         },
-                        computations);
+                        blockingExecutor);
             } else {
                 response.run();
             }

@@ -16,15 +16,15 @@ import java.util.concurrent.TimeUnit;
  * ordinary election should have brought one by then, it ends all these streams.
  */
 public final class LeaderMonitor {
-    private static final int LOOKS_WITHOUT_LEADER_MAX = 3;
+    private static final int CHECKS_WITHOUT_LEADER_MAX = 3;
 
     private final LocalMember member;
     private final Log log;
 
     /** For each stream, the action that ends it. */
-    private final Set<Runnable> streams = ConcurrentHashMap.newKeySet();
+    private final Set<Runnable> endActions = ConcurrentHashMap.newKeySet();
 
-    private int looksWithoutLeader;
+    private int checksWithoutLeader;
 
     public LeaderMonitor(LocalMember member, Log log) {
         this.log = log;
@@ -36,30 +36,29 @@ public final class LeaderMonitor {
      * the process do not all run at once.
      */
     public Future<?> start(ScheduledExecutorService timer, long electionTimeoutNanos) {
-        looksWithoutLeader = 0;
+        checksWithoutLeader = 0;
         return timer.scheduleWithFixedDelay(
-                this::look, electionTimeoutNanos, electionTimeoutNanos, TimeUnit.NANOSECONDS);
+                this::check, electionTimeoutNanos, electionTimeoutNanos, TimeUnit.NANOSECONDS);
     }
 
     /**
      * Adds a stream, and returns an action that removes it.
      *
-     * @param noLeader ends the stream
+     * @param endStream ends the stream
      */
-    public Runnable join(Runnable noLeader) {
-        streams.add(noLeader);
-        return () -> streams.remove(noLeader);
+    public Runnable register(Runnable endStream) {
+        endActions.add(endStream);
+        return () -> endActions.remove(endStream);
     }
 
-    /** Runs one check. */
-    void look() {
+    void check() {
         if (member.expectsLeader()) {
-            looksWithoutLeader = 0;
+            checksWithoutLeader = 0;
             return;
         }
-        looksWithoutLeader++;
-        if (looksWithoutLeader >= LOOKS_WITHOUT_LEADER_MAX) {
-            streams.forEach(this::end);
+        checksWithoutLeader++;
+        if (checksWithoutLeader >= CHECKS_WITHOUT_LEADER_MAX) {
+            endActions.forEach(this::end);
         }
     }
 
@@ -67,9 +66,9 @@ public final class LeaderMonitor {
      * Ends a stream. An error is only logged, so that it neither affects the other streams nor ends
      * the checks.
      */
-    private void end(Runnable stream) {
+    private void end(Runnable endAction) {
         try {
-            stream.run();
+            endAction.run();
         } catch (RuntimeException fault) {
             log.error("cannot end a stream that requires a leader", fault);
         }

@@ -95,19 +95,20 @@ final class LeaseKeepAliveStream implements Call.Handler {
 
     @Override
     public Call.Listener start(Call call) {
-        Stream receiver = new Stream(call);
-        if (CallGuard.wantsLeader(call.headers())) {
-            receiver.leave = leaderMonitor.join(() -> receiver.close(EtcdError.NO_LEADER.status()));
+        Stream stream = new Stream(call);
+        if (CallGuard.requiresLeader(call.headers())) {
+            stream.unregister =
+                    leaderMonitor.register(() -> stream.close(EtcdError.NO_LEADER.status()));
         }
         call.sendHeaders();
         call.request(1);
-        return receiver;
+        return stream;
     }
 
     /** Whether {@link RequestRights#checkLease} would pass without looking at a key. */
-    private boolean needsNoCheck(long id, Caller caller) {
-        // The lessor remembers which callers have passed, but only those with the current auth
-        // revision.
+    private boolean needsNoPermissionCheck(long id, Caller caller) {
+        // The lessor remembers which callers have passed the check. That counts only for a caller
+        // with the current auth revision.
         return !auth.isEnabled()
                 || auth.isRoot(caller)
                 || lessor.needsNoCheck(
@@ -115,12 +116,12 @@ final class LeaseKeepAliveStream implements Call.Handler {
     }
 
     /**
-     * One client's stream. It inherits {@code call}, and {@code permit}, which tracks what the call
-     * holds.
+     * One client's stream. The fields {@code call} and {@code permit} are inherited. The permit
+     * tracks the call's memory and its turn in the scheduler.
      */
     private final class Stream extends RequestReader {
         /** Removes this stream from the {@link LeaderMonitor}. */
-        private Runnable leave = () -> {};
+        private Runnable unregister = () -> {};
 
         /** Whether a request has arrived and has no response yet. */
         private boolean busy;
@@ -129,10 +130,9 @@ final class LeaseKeepAliveStream implements Call.Handler {
          * The request that is being answered; null unless an observer, such as the audit log, wants
          * it.
          */
-        private @Nullable LeaseKeepAliveRequest observed;
+        private @Nullable LeaseKeepAliveRequest observedRequest;
 
-        /** When that request arrived. */
-        private long observedNanos;
+        private long observedArrivalNanos;
 
         private long leaseId;
 
@@ -140,7 +140,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
         private volatile @Nullable String user;
 
         /** Whether to read the next request as soon as the client takes more responses. */
-        private boolean isRequestOwed;
+        private boolean wantsNextRequest;
 
         /** The latest renewal, which may be waiting for a connection to the leader. */
         private volatile @Nullable CompletionStage<Long> renewal;
@@ -164,8 +164,8 @@ final class LeaseKeepAliveStream implements Call.Handler {
             synchronized (this) {
                 busy = true;
                 if (observers.isActive()) {
-                    observed = request;
-                    observedNanos = clock.monotonicNanos();
+                    observedRequest = request;
+                    observedArrivalNanos = clock.monotonicNanos();
                 }
             }
             leaseId = request.getID();
@@ -184,7 +184,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
                     caller -> {
                         user = caller.user();
                         auth.checkUser(caller);
-                        if (needsNoCheck(id, caller)) {
+                        if (needsNoPermissionCheck(id, caller)) {
                             renew(id, revision);
                         } else {
                             checkOnPool(id, revision, caller);
@@ -210,7 +210,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
             } catch (RefusedException reason) {
                 close(ErrorMapping.status(reason));
             } catch (RuntimeException | Error fault) {
-                close(CallGuard.status(call, fault, log));
+                close(CallGuard.statusOfFailure(call, fault, log));
             }
         }
 
@@ -246,39 +246,44 @@ final class LeaseKeepAliveStream implements Call.Handler {
                             member.raftTerm(),
                             ResponseBody.of(response));
             call.sendMessage(encoded);
-            if (observed != null) {
+            if (observedRequest != null) {
                 report(encoded.asResult());
             }
             busy = false;
             if (halfClosed) {
                 close(Status.OK);
             } else {
-                isRequestOwed = true;
-                readNextRequest();
+                wantsNextRequest = true;
+                readNextRequestIfReady();
             }
         }
 
         private void report(EndedCall.Result result) {
-            observers.ended(
+            observers.reportCall(
                     new EndedCall(
-                            call, Client.of(call).origin(), user, observed, observedNanos, result));
-            observed = null;
+                            call,
+                            Client.of(call).origin(),
+                            user,
+                            observedRequest,
+                            observedArrivalNanos,
+                            result));
+            observedRequest = null;
         }
 
-        private void readNextRequest() {
-            if (isRequestOwed && call.isReady()) {
-                isRequestOwed = false;
+        private void readNextRequestIfReady() {
+            if (wantsNextRequest && call.isReady()) {
+                wantsNextRequest = false;
                 call.request(1);
             }
         }
 
         @Override
-        public synchronized void ready() {
-            readNextRequest();
+        public synchronized void onReady() {
+            readNextRequestIfReady();
         }
 
         @Override
-        public synchronized void halfClosed() {
+        public synchronized void onHalfClose() {
             halfClosed = true;
             if (!busy) {
                 close(Status.OK);
@@ -294,8 +299,8 @@ final class LeaseKeepAliveStream implements Call.Handler {
             if (!closed) {
                 closed = true;
                 call.close(status);
-                leave.run();
-                if (observed != null) {
+                unregister.run();
+                if (observedRequest != null) {
                     report(EndedCall.Result.of(status));
                 }
             }
@@ -304,7 +309,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
         @Override
         public synchronized void closed() {
             closed = true;
-            leave.run();
+            unregister.run();
             CompletionStage<Long> latest = renewal;
             if (latest != null) {
                 latest.toCompletableFuture().cancel(false);

@@ -22,13 +22,13 @@ final class LeaseQuery {
         void run() throws RefusedException;
     }
 
-    final UnaryCall unary;
+    final UnaryCall unaryCall;
     private final CallScheduler scheduler;
 
     /** The client's share in the scheduler; null if calls are not scheduled. */
     private final @Nullable Flow flow;
 
-    private final Executor reads;
+    private final Executor readPool;
     private volatile @Nullable Turn turn;
     private volatile @Nullable CompletionStage<?> forwarded;
     private volatile boolean hasEnded;
@@ -37,30 +37,31 @@ final class LeaseQuery {
      * Creates the query for a call. Do not call this on the raft or apply loop, because {@link
      * CallScheduler#flowOf} may check a token.
      */
-    static LeaseQuery of(UnaryCall call, CallScheduler scheduler, Executor reads) {
-        LeaseQuery query = new LeaseQuery(call, scheduler, reads);
-        call.permit().whenClosed(query::ended);
+    static LeaseQuery of(UnaryCall call, CallScheduler scheduler, Executor readPool) {
+        LeaseQuery query = new LeaseQuery(call, scheduler, readPool);
+        call.permit().whenClosed(query::onCallEnded);
         return query;
     }
 
-    private LeaseQuery(UnaryCall unary, CallScheduler scheduler, Executor reads) {
-        this.unary = unary;
+    private LeaseQuery(UnaryCall unaryCall, CallScheduler scheduler, Executor readPool) {
+        this.unaryCall = unaryCall;
         this.scheduler = scheduler;
-        this.flow = scheduler.flowOf(unary.call());
-        this.reads = reads;
+        this.flow = scheduler.flowOf(unaryCall.call());
+        this.readPool = readPool;
     }
 
     /**
      * Runs a step on the pool, once the scheduler gives it a turn. Does nothing if the call has
      * ended.
      */
-    void inTurn(long cost, Step step) {
+    void runInTurn(long cost, Step step) {
         Turn own = new Turn(step);
         turn = own;
         if (hasEnded) {
             return;
         }
         if (flow == null || scheduler.takeTurnOrWait(own.permit, flow, Resource.READS, cost)) {
+            // The step need not wait, so start it now.
             own.resumeAfterWait();
         }
     }
@@ -70,21 +71,22 @@ final class LeaseQuery {
      * memory or for its client. After such a wait, {@code retry} runs.
      */
     boolean reserveOrWait(long bytes, Runnable retry) {
-        return unary.permit().passUnreadOrWait(retry) && unary.permit().reserveOrWait(bytes, retry);
+        return unaryCall.permit().checkClientKeepsUpOrWait(retry)
+                && unaryCall.permit().reserveOrWait(bytes, retry);
     }
 
     /**
      * Registers a request that was forwarded to the leader. It is cancelled when the call ends, so
      * that no queue keeps the call in memory.
      */
-    void awaits(CompletionStage<?> request) {
+    void cancelWithCall(CompletionStage<?> request) {
         forwarded = request;
         if (hasEnded) {
-            ended();
+            onCallEnded();
         }
     }
 
-    private void ended() {
+    private void onCallEnded() {
         hasEnded = true;
         Turn latest = turn;
         if (latest != null) {
@@ -105,22 +107,22 @@ final class LeaseQuery {
         private final Step step;
 
         Turn(Step step) {
-            this.permit = unary.permit().forStep(this);
+            this.permit = unaryCall.permit().forStep(this);
             this.step = step;
         }
 
         @Override
         public void refuse(RefusedException reason) {
-            unary.refuse(reason);
+            unaryCall.refuse(reason);
         }
 
         @Override
         public void resumeAfterWait() {
             try {
-                unary.permit().runOn(reads, this::run);
+                unaryCall.permit().runOn(readPool, this::run);
             } catch (RejectedExecutionException stopped) {
                 permit.giveUpTurn();
-                unary.failWith(stopped);
+                unaryCall.failWith(stopped);
             }
         }
 
@@ -130,10 +132,11 @@ final class LeaseQuery {
                     step.run();
                 }
             } catch (RefusedException | RuntimeException | Error fault) {
-                unary.failWith(fault);
+                unaryCall.failWith(fault);
             } finally {
-                // A step that only began to wait says nothing about the machine's speed.
-                permit.endTurn(/* isMeasured= */ !unary.isAwaited());
+                // If the call still has no response, this step has only begun a wait. Its duration
+                // then says nothing about the machine's speed.
+                permit.endTurn(/* isMeasured= */ !unaryCall.isAwaited());
             }
         }
     }

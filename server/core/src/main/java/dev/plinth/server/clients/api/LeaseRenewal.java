@@ -20,18 +20,21 @@ import java.util.concurrent.RejectedExecutionException;
 /**
  * Renews leases on the leader.
  *
- * <p>First it confirms the leadership, because a leader that was deposed without noticing must not
- * promise anything. Another member may have acknowledged a grant or a revocation that is not
- * applied here yet. So it waits once if the lease is unknown, or if the log revokes it. If a lease
- * has expired and is being revoked, it waits for the result and tries again. Any thread may call
- * this. An attempt that would wait long for the lessor's lock moves to a background thread.
+ * <p>A renewal first confirms the leadership, because a leader that was deposed without noticing
+ * must not promise anything. If the lease is unknown, or an entry in the log revokes it, the
+ * renewal then waits for all acknowledged entries: another member may have acknowledged a grant or
+ * a revocation that is not applied here yet. If the lease has expired and is being revoked, the
+ * renewal waits for the result and tries again.
+ *
+ * <p>Any thread may call this. An attempt that would wait long for the lessor's lock moves to a
+ * background thread.
  */
 final class LeaseRenewal {
     /** How long to wait until committed entries are applied. */
     static final long APPLIED_WAIT_NANOS = 1_000_000_000L;
 
     /** Receives the result of a renewal, once, on any thread. */
-    interface Result {
+    interface Callback {
         /** The lease was renewed for this many seconds; 0 if it does not exist. */
         void renewed(long ttlSeconds);
 
@@ -57,11 +60,13 @@ final class LeaseRenewal {
         this.clock = clock;
     }
 
-    void renew(long id, Result result) {
+    void renew(long id, Callback result) {
         member.ensureLeadership(
                 new BarrierCallback() {
                     @Override
                     public void passed() {
+                        // "In doubt" means that the lease is unknown here, or that a log entry
+                        // revokes it.
                         if (EarlyCommits.isInDoubt(id, member, lessor)) {
                             EarlyCommits.awaitAcknowledged(
                                     member,
@@ -78,11 +83,11 @@ final class LeaseRenewal {
                 });
     }
 
-    private void attempt(long id, Result result) {
+    private void attempt(long id, Callback result) {
         attempt(id, result, /* mayBlock= */ false);
     }
 
-    private void attemptInBackground(long id, Result result) {
+    private void attemptInBackground(long id, Callback result) {
         try {
             background.execute(() -> attempt(id, result, /* mayBlock= */ true));
         } catch (RejectedExecutionException _) {
@@ -90,14 +95,14 @@ final class LeaseRenewal {
         }
     }
 
-    private void attempt(long id, Result result, boolean mayBlock) {
+    private void attempt(long id, Callback result, boolean mayBlock) {
         Renewal renewal;
         try {
-            Runnable again = () -> attemptInBackground(id, result);
+            Runnable retry = () -> attemptInBackground(id, result);
             long now = clock.monotonicNanos();
-            renewal = mayBlock ? lessor.renew(id, now, again) : lessor.tryRenew(id, now, again);
+            renewal = mayBlock ? lessor.renew(id, now, retry) : lessor.tryRenew(id, now, retry);
         } catch (MvccException refused) {
-            refused(refused, result);
+            reportRefusal(refused, result);
             return;
         }
         switch (renewal) {
@@ -105,16 +110,16 @@ final class LeaseRenewal {
             case null -> attemptInBackground(id, result);
             case Renewal.Renewed(long ttlSeconds) -> result.renewed(ttlSeconds);
             case Renewal.Expired() -> {
-                // The lessor runs "again" once the lease is revoked.
+                // The lessor runs "retry" once the lease is revoked.
             }
             // A checkpoint in the log has a shorter remaining time, which a new leader would use.
             // Replace it first.
             case Renewal.NeedsCheckpoint(var checkpoint) ->
-                    checkpoint(checkpoint.id(), checkpoint.remainingTtlSeconds(), result);
+                    checkpointAndRetry(checkpoint.id(), checkpoint.remainingTtlSeconds(), result);
         }
     }
 
-    private static void refused(MvccException refused, Result result) {
+    private static void reportRefusal(MvccException refused, Callback result) {
         RefusedException reason = MvccRefusals.refusal(refused);
         if (reason.error() == EtcdError.LEASE_NOT_FOUND) {
             result.renewed(/* ttlSeconds= */ 0);
@@ -124,7 +129,7 @@ final class LeaseRenewal {
     }
 
     /** Writes the lease's remaining time to the log, and then tries the renewal again. */
-    private void checkpoint(long id, long remainingTtlSeconds, Result result) {
+    private void checkpointAndRetry(long id, long remainingTtlSeconds, Callback result) {
         LeaseCheckpointRequest request =
                 LeaseCheckpointRequest.newBuilder()
                         .addCheckpoints(
@@ -133,7 +138,7 @@ final class LeaseRenewal {
                                         .setRemainingTTL(remainingTtlSeconds))
                         .build();
         try {
-            proposer.write(
+            proposer.propose(
                     InternalRaftRequest.LEASE_CHECKPOINT_FIELD_NUMBER,
                     request,
                     Caller.NOBODY,

@@ -64,7 +64,10 @@ final class LeaseService {
      */
     private static final int FORWARDED_COPIES = 3;
 
-    /** What it costs to sort and encode a key or a lease; see {@link Costs}. */
+    /**
+     * The cost of sorting and encoding a key or a lease, in the scheduler's unit of work; see
+     * {@link Costs}.
+     */
     private static final int ITEM_COST = 128;
 
     private final LocalMember member;
@@ -77,14 +80,14 @@ final class LeaseService {
     private final Clock clock;
     private final Callers callers;
     private final AuthStore auth;
-    private final RequestRights rights;
-    private final Executor reads;
+    private final RequestRights permissions;
+    private final Executor readPool;
     private final CallScheduler scheduler;
 
     LeaseService(ServiceContext context, Proposer proposer, SpaceCheck space, Callers callers) {
         this.callers = callers;
         this.auth = context.state().auth();
-        this.rights = new RequestRights(context.state().auth(), context.state().lessor());
+        this.permissions = new RequestRights(context.state().auth(), context.state().lessor());
         this.member = context.state().member();
         this.store = context.state().store();
         this.lessor = context.state().lessor();
@@ -93,24 +96,24 @@ final class LeaseService {
         this.memory = context.state().memory();
         this.proposer = proposer;
         this.clock = context.measurements().clock();
-        this.reads = context.threads().reads();
+        this.readPool = context.threads().reads();
         this.scheduler = context.scheduler();
     }
 
     void grant(LeaseGrantRequest request, UnaryCall call) throws RefusedException {
         space.check(BackendQuota.LEASE_CHARGE_BYTES);
         memory.checkGrant();
-        LeaseGrantRequest granted = request;
+        LeaseGrantRequest withId = request;
         // 0 lets the server choose the id, which must be positive.
-        while (granted.getID() == 0) {
-            granted = granted.toBuilder().setID(member.nextRequestId() & Long.MAX_VALUE).build();
+        while (withId.getID() == 0) {
+            withId = withId.toBuilder().setID(member.nextRequestId() & Long.MAX_VALUE).build();
         }
-        LeaseGrantRequest entry = granted;
+        LeaseGrantRequest entry = withId;
         callers.identify(
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    proposer.write(
+                    proposer.propose(
                             InternalRaftRequest.LEASE_GRANT_FIELD_NUMBER, entry, caller, call);
                 });
     }
@@ -120,7 +123,7 @@ final class LeaseService {
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    proposer.write(
+                    proposer.propose(
                             InternalRaftRequest.LEASE_REVOKE_FIELD_NUMBER, request, caller, call);
                 });
     }
@@ -128,22 +131,23 @@ final class LeaseService {
     void timeToLive(LeaseTimeToLiveRequest request, UnaryCall call) {
         Permit permit = call.permit();
         // If the client has too many unread responses, wait and then start again.
-        if (!permit.passUnreadOrWait(() -> permit.runOn(reads, () -> timeToLive(request, call)))) {
+        if (!permit.checkClientKeepsUpOrWait(
+                () -> permit.runOn(readPool, () -> timeToLive(request, call)))) {
             return;
         }
         long id = request.getID();
-        LeaseQuery query = LeaseQuery.of(call, scheduler, reads);
+        LeaseQuery query = LeaseQuery.of(call, scheduler, readPool);
         Callers.Action answer =
                 caller -> {
                     auth.checkUser(caller);
                     if (request.getKeys()) {
-                        askForKeys(id, caller, query);
+                        scheduleTtlWithKeys(id, caller, query);
                     } else {
-                        findTime(id, caller, query);
+                        serveTtl(id, caller, query);
                     }
                 };
-        // First apply the entries about this lease that other members may have acknowledged
-        // already.
+        // Other members may already have acknowledged entries about this lease. Wait until this
+        // member has applied them.
         EarlyCommits.awaitTimeToLive(
                 id,
                 request.getKeys(),
@@ -152,30 +156,32 @@ final class LeaseService {
                 CallBarrier.pinning(call, () -> callers.identify(call, answer)));
     }
 
-    private void findTime(long id, Caller caller, LeaseQuery query) throws RefusedException {
+    private void serveTtl(long id, Caller caller, LeaseQuery query) throws RefusedException {
         if (member.leaderId() == member.memberId()) {
             LeaseTimeToLive found =
                     lessor.timeToLive(id, /* withKeys= */ false, clock.monotonicNanos());
             auth.checkUnchanged(caller);
-            respond(id, found, query.unary);
+            respond(id, found, query.unaryCall);
         } else {
-            forward(id, /* withKeys= */ false, query, found -> respond(id, found, query.unary));
+            forward(id, /* withKeys= */ false, query, found -> respond(id, found, query.unaryCall));
         }
     }
 
-    /** Asks the scheduler for a turn in which {@link #findKeys} runs. */
-    private void askForKeys(long id, Caller caller, LeaseQuery query) {
+    /** Asks the scheduler for a turn in which {@link #serveTtlWithKeys} runs. */
+    private void scheduleTtlWithKeys(long id, Caller caller, LeaseQuery query) {
         KeysSize size = lessor.keysSize(id);
-        query.inTurn(cost(size.count(), size.bytes()), () -> findKeys(id, caller, query));
+        query.runInTurn(
+                cost(size.count(), size.bytes()), () -> serveTtlWithKeys(id, caller, query));
     }
 
-    private void findKeys(long id, Caller caller, LeaseQuery query) throws RefusedException {
+    private void serveTtlWithKeys(long id, Caller caller, LeaseQuery query)
+            throws RefusedException {
         boolean isLeader = member.leaderId() == member.memberId();
-        long bytes = listedBytes(lessor.keysSize(id), isLeader ? 1 : FORWARDED_COPIES);
-        if (!query.reserveOrWait(bytes, () -> askForKeys(id, caller, query))) {
+        long bytes = memoryForKeys(lessor.keysSize(id), isLeader ? 1 : FORWARDED_COPIES);
+        if (!query.reserveOrWait(bytes, () -> scheduleTtlWithKeys(id, caller, query))) {
             return;
         }
-        rights.checkLeaseRead(id, caller);
+        permissions.checkLeaseRead(id, caller);
         if (isLeader) {
             LeaseTimeToLive found =
                     lessor.timeToLive(id, /* withKeys= */ true, clock.monotonicNanos());
@@ -194,20 +200,21 @@ final class LeaseService {
     private void keysArrived(
             long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuery query) {
         KeysSize size = sizeOf(found);
-        Permit permit = query.unary.permit();
-        // Reserve the memory now, because the keys stay on the heap while the step waits for its
-        // turn.
+        Permit permit = query.unaryCall.permit();
+        // Reserve the memory now, because the keys stay on the heap while the call waits for its
+        // next turn.
         if (permit.reserveOrWait(
-                listedBytes(size, /* copies= */ 2), () -> askForKeys(id, caller, query))) {
-            query.inTurn(
+                memoryForKeys(size, /* copies= */ 2),
+                () -> scheduleTtlWithKeys(id, caller, query))) {
+            query.runInTurn(
                     cost(size.count(), size.bytes()),
                     () -> respondWithKeys(id, found, size, caller, query));
         }
     }
 
     /**
-     * Responds once the call has the memory for the keys that were found, which may be more than
-     * were expected.
+     * Reserves memory for the keys that were found, which may be more than expected, and responds.
+     * If the call has to wait for that memory, the lookup starts over.
      */
     private void respondWithKeys(
             long id,
@@ -215,10 +222,11 @@ final class LeaseService {
             KeysSize size,
             Caller caller,
             LeaseQuery query) {
-        Permit permit = query.unary.permit();
+        Permit permit = query.unaryCall.permit();
         if (permit.reserveOrWait(
-                listedBytes(size, /* copies= */ 1), () -> askForKeys(id, caller, query))) {
-            respond(id, found, query.unary);
+                memoryForKeys(size, /* copies= */ 1),
+                () -> scheduleTtlWithKeys(id, caller, query))) {
+            respond(id, found, query.unaryCall);
         }
     }
 
@@ -227,7 +235,7 @@ final class LeaseService {
         return new KeysSize(keys.size(), keys.stream().mapToLong(key -> key.length).sum());
     }
 
-    private static long listedBytes(KeysSize size, int copies) {
+    private static long memoryForKeys(KeysSize size, int copies) {
         return (long) size.count() * LISTED_KEY_BYTES + copies * size.bytes();
     }
 
@@ -244,14 +252,14 @@ final class LeaseService {
             LeaseQuery query,
             Consumer<@Nullable LeaseTimeToLive> answered) {
         CompletionStage<LeaseTimeToLive> request = leaderLeases.timeToLive(id, withKeys);
-        query.awaits(request);
+        query.cancelWithCall(request);
         var _ =
                 request.whenComplete((found, failure) -> {
                     if (failure instanceof RefusedException reason
                             && reason.error() != EtcdError.LEASE_NOT_FOUND) {
-                        query.unary.refuse(reason);
+                        query.unaryCall.refuse(reason);
                     } else if (failure instanceof CancellationException) {
-                        query.unary.fail(Status.CANCELLED);
+                        query.unaryCall.fail(Status.CANCELLED);
                     } else {
                         answered.accept(found);
                     }
@@ -281,31 +289,31 @@ final class LeaseService {
     }
 
     void leases(LeaseLeasesRequest request, UnaryCall call) {
-        LeaseQuery query = LeaseQuery.of(call, scheduler, reads);
+        LeaseQuery query = LeaseQuery.of(call, scheduler, readPool);
         callers.identify(
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    askForLeases(caller, query);
+                    scheduleListLeases(caller, query);
                 });
     }
 
-    private void askForLeases(Caller caller, LeaseQuery query) {
-        // The check of the rights may visit all attached keys.
+    private void scheduleListLeases(Caller caller, LeaseQuery query) {
+        // The permission check may visit all attached keys, so its cost is unknown.
         long cost = Costs.UNKNOWN + cost(lessor.leaseCount(), /* bytes= */ 0);
-        query.inTurn(cost, () -> respondLeases(caller, query));
+        query.runInTurn(cost, () -> respondLeases(caller, query));
     }
 
     private void respondLeases(Caller caller, LeaseQuery query) throws RefusedException {
         long bytes = (long) lessor.leaseCount() * LISTED_LEASE_BYTES;
-        if (!query.reserveOrWait(bytes, () -> askForLeases(caller, query))) {
+        if (!query.reserveOrWait(bytes, () -> scheduleListLeases(caller, query))) {
             return;
         }
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder();
         for (long id : lessor.leases()) {
-            rights.checkLeaseRead(id, caller);
+            permissions.checkLeaseRead(id, caller);
             response.addLeases(LeaseStatus.newBuilder().setID(id));
         }
-        send(ResponseBody.of(response.build()), query.unary);
+        send(ResponseBody.of(response.build()), query.unaryCall);
     }
 }

@@ -24,17 +24,16 @@ import java.util.function.Function;
 public final class LocalLeases implements LeaseCalls {
     /**
      * The most requests for a lease's keys that may wait or run on the read pool. This is enough
-     * for four followers. Each follower limits its own requests, but that does not bound this
-     * queue, because a request stays in it when the follower's attempt times out. Followers try
-     * again after a refusal.
+     * for four followers. Their own limits do not suffice, because a request stays queued here
+     * after it has timed out on the follower. Followers try again after a refusal.
      */
-    private static final int PENDING_LISTS_MAX = 16;
+    private static final int PENDING_KEY_LISTINGS_MAX = 16;
 
-    private final Semaphore pendingLists = new Semaphore(PENDING_LISTS_MAX);
+    private final Semaphore keyListingPermits = new Semaphore(PENDING_KEY_LISTINGS_MAX);
     private final LocalMember member;
     private final Lessor lessor;
     private final LeaseRenewal renewal;
-    private final Executor reads;
+    private final Executor readPool;
     private final Clock clock;
 
     /**
@@ -53,17 +52,17 @@ public final class LocalLeases implements LeaseCalls {
     /**
      * @param requestBytesMax maximum size of a proposal
      * @param background continues requests that had to wait
-     * @param reads lists the keys of a lease
+     * @param readPool lists the keys of a lease
      */
     public LocalLeases(
             LocalMember member,
             Lessor lessor,
             int requestBytesMax,
             Executor background,
-            Executor reads,
+            Executor readPool,
             Clock clock) {
         this.member = member;
-        this.reads = reads;
+        this.readPool = readPool;
         this.lessor = lessor;
         this.clock = clock;
         this.renewal =
@@ -80,7 +79,7 @@ public final class LocalLeases implements LeaseCalls {
         CompletableFuture<Long> renewed = new CompletableFuture<>();
         renewal.renew(
                 id,
-                new LeaseRenewal.Result() {
+                new LeaseRenewal.Callback() {
                     @Override
                     public void renewed(long ttlSeconds) {
                         if (ttlSeconds == 0) {
@@ -115,23 +114,25 @@ public final class LocalLeases implements LeaseCalls {
                         result.completeExceptionally(reason);
                     }
                 };
+        // A follower may commit an entry before this leader does. So first wait for such entries,
+        // if they could change the answer.
         EarlyCommits.awaitTimeToLive(
                 id,
                 withKeys,
                 member,
                 lessor,
                 BarrierCallback.of(
-                        withKeys ? () -> onPool(find, result) : find,
+                        withKeys ? () -> runOnPool(find, result) : find,
                         result::completeExceptionally));
         return result;
     }
 
     /**
-     * Runs the work on the read pool. Fails {@code result} if too many lists are pending, the pool
-     * stops, or the work throws.
+     * Runs the work on the read pool. Fails {@code result} if too many listings of keys are
+     * pending, the pool stops, or the work throws.
      */
-    private void onPool(Runnable work, CompletableFuture<?> result) {
-        if (!pendingLists.tryAcquire()) {
+    private void runOnPool(Runnable work, CompletableFuture<?> result) {
+        if (!keyListingPermits.tryAcquire()) {
             result.completeExceptionally(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
             return;
         }
@@ -141,7 +142,7 @@ public final class LocalLeases implements LeaseCalls {
                 new FutureTask<>(work, true) {
                     @Override
                     protected void done() {
-                        pendingLists.release();
+                        keyListingPermits.release();
                         if (isCancelled()) {
                             result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
                         } else if (state() == State.FAILED) {
@@ -150,7 +151,7 @@ public final class LocalLeases implements LeaseCalls {
                     }
                 };
         try {
-            reads.execute(task);
+            readPool.execute(task);
         } catch (RejectedExecutionException _) {
             task.cancel(false);
         }

@@ -73,14 +73,14 @@ final class MaintenanceService {
     private final Defragmenter defragmenter;
     private final Downgrades downgrades;
     private final Upgrades upgrades;
-    private final ServingState serving;
-    private final Executor reads;
+    private final HealthService serving;
+    private final Executor readExecutor;
 
     MaintenanceService(
-            ServiceContext context, Proposer proposer, Callers callers, ServingState serving) {
+            ServiceContext context, Proposer proposer, Callers callers, HealthService serving) {
         this.serving = serving;
         this.state = context.state();
-        this.reads = context.threads().reads();
+        this.readExecutor = context.threads().reads();
         this.clock = context.measurements().clock();
         Metrics metrics = context.measurements().metrics();
         this.hashSeconds =
@@ -126,16 +126,16 @@ final class MaintenanceService {
                             "etcdserver: unknown alarm type " + request.getAlarmValue()));
             return;
         }
-        boolean isQuestion = request.getAction() == AlarmRequest.AlarmAction.GET;
+        boolean isGet = request.getAction() == AlarmRequest.AlarmAction.GET;
         callers.identify(
                 call,
                 caller -> {
-                    if (isQuestion) {
+                    if (isGet) {
                         auth.checkUser(caller);
                     } else {
                         auth.checkAdmin(caller);
                     }
-                    proposer.writeSetting(
+                    proposer.proposeSetting(
                             InternalRaftRequest.ALARM_FIELD_NUMBER,
                             request,
                             caller,
@@ -152,13 +152,13 @@ final class MaintenanceService {
                     auth.checkUser(caller);
                     // Followers may have acknowledged entries that this leader has not applied yet.
                     // Wait briefly for them.
-                    CompletableFuture<Void> caughtUp = EarlyCommits.caughtUp(member);
+                    CompletableFuture<Void> caughtUp = EarlyCommits.catchUpBestEffort(member);
                     if (caughtUp.isDone()) {
                         respondStatus(call);
                     } else {
                         Runnable respond =
-                                () -> call.permit().runOn(reads, () -> respondStatus(call));
-                        // The pin keeps the call's memory charged during the wait.
+                                () -> call.permit().runOn(readExecutor, () -> respondStatus(call));
+                        // Pin the permit, so that the call's memory stays reserved during the wait.
                         call.permit().pin();
                         var _ =
                                 caughtUp.thenRun(respond)
@@ -191,21 +191,21 @@ final class MaintenanceService {
             response.addErrors("etcdserver: plinth: a damaged page stops this member's writes");
         }
         for (AlarmMember alarm : alarms.active()) {
-            response.addErrors(text(alarm));
+            response.addErrors(formatAlarm(alarm));
         }
-        for (Obstacle shortage : Obstacle.failingHealth(state)) {
-            response.addErrors(Obstacle.ERROR_PREFIX + shortage.text());
+        for (Obstacle obstacle : Obstacle.thatFailHealthCheck(state)) {
+            response.addErrors(Obstacle.ERROR_PREFIX + obstacle.text());
         }
         // Plinth's own fields: about the keyspaces on this member, and whether its JVM is still
         // warming up.
-        state.others().addTo(response);
+        state.otherStores().addTo(response);
         if (member.isCold()) {
-            WarmUpStatus.addTo(response);
+            WarmUpStatus.markWarmingUp(response);
         }
         call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 
-    private void asAdmin(UnaryCall call, Callers.Action step) {
+    private void runIfAdmin(UnaryCall call, Callers.Action step) {
         callers.identify(
                 call,
                 caller -> {
@@ -222,7 +222,7 @@ final class MaintenanceService {
     }
 
     /** Formats an alarm like etcd, with only the fields that are set. */
-    static String text(AlarmMember alarm) {
+    static String formatAlarm(AlarmMember alarm) {
         String member =
                 alarm.getMemberID() == 0
                         ? ""
@@ -232,10 +232,10 @@ final class MaintenanceService {
 
     @SuppressWarnings("UnusedVariable") // the request has no fields
     void hash(HashRequest request, UnaryCall call) {
-        asAdmin(
+        runIfAdmin(
                 call,
                 _ -> {
-                    EarlyCommits.caughtUp(member).join();
+                    EarlyCommits.catchUpBestEffort(member).join();
                     respondHash(call);
                 });
     }
@@ -249,10 +249,10 @@ final class MaintenanceService {
     }
 
     void hashKv(HashKVRequest request, UnaryCall call) {
-        asAdmin(
+        runIfAdmin(
                 call,
                 _ -> {
-                    EarlyCommits.caughtUp(member).join();
+                    EarlyCommits.catchUpBestEffort(member).join();
                     respondHashKv(request, call);
                 });
     }
@@ -276,7 +276,7 @@ final class MaintenanceService {
 
     @SuppressWarnings("UnusedVariable") // the request has no fields
     void defragment(DefragmentRequest request, UnaryCall call) {
-        asAdmin(call, _ -> defragment(call));
+        runIfAdmin(call, _ -> defragment(call));
     }
 
     private void defragment(UnaryCall call) throws RefusedException {
@@ -294,7 +294,7 @@ final class MaintenanceService {
      * without a limit.
      */
     void moveLeader(MoveLeaderRequest request, UnaryCall call) {
-        asAdmin(
+        runIfAdmin(
                 call,
                 _ -> {
                     if (member.leaderId() != member.memberId()) {
@@ -310,7 +310,7 @@ final class MaintenanceService {
         call.permit()
                 .whenClosed(() ->
                         done.completeExceptionally(
-                                RefusedException.unmapped(TRANSFER_TOOK_TOO_LONG)));
+                                RefusedException.withUnknownStatus(TRANSFER_TOOK_TOO_LONG)));
         var _ =
                 done.whenComplete((_, failure) -> {
                     if (failure == null) {
@@ -322,7 +322,7 @@ final class MaintenanceService {
     }
 
     void downgrade(DowngradeRequest request, UnaryCall call) {
-        asAdmin(
+        runIfAdmin(
                 call,
                 _ -> {
                     var _ =
@@ -345,14 +345,15 @@ final class MaintenanceService {
     private CompletionStage<String> downgradeStep(DowngradeRequest request)
             throws RefusedException {
         // Plinth adds an action to this call, which raises the cluster's version.
-        if (request.getActionValue() == Upgrades.ACTION) {
+        if (request.getActionValue() == Upgrades.UPGRADE_ACTION) {
             return upgrades.raise(request.getVersion());
         }
         return switch (request.getAction()) {
             case VALIDATE -> downgrades.validate(request.getVersion());
             case ENABLE -> downgrades.enable(request.getVersion());
             case CANCEL -> downgrades.cancel();
-            case UNRECOGNIZED -> throw RefusedException.unmapped("etcdserver: unknown method");
+            case UNRECOGNIZED ->
+                    throw RefusedException.withUnknownStatus("etcdserver: unknown method");
         };
     }
 }

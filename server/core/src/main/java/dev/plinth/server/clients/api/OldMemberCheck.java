@@ -19,15 +19,15 @@ import java.util.List;
  * Protects a cluster that may have members of etcd before 3.7. It rejects a writing transaction
  * whose ranges would fail, before the transaction reaches the log.
  *
- * <p>If a transaction came through another member, etcd before 3.7 skips its ranges, including the
- * checks of their permissions and revisions. So it would execute the writes of a transaction that
- * this member rejects, and the members' data would differ from then on. This check uses a state
- * that was current when the request arrived.
+ * <p>When an etcd before 3.7 applies a transaction that another member has proposed, it skips the
+ * ranges, including the checks of their permissions and revisions. So it would execute the writes
+ * of a transaction that this member rejects, and the members' data would differ from then on. This
+ * check uses a state that was current when the request arrived.
  *
  * <p>Any thread. If the cluster has no such old member, this does not read the store.
  */
 final class OldMemberCheck {
-    private static final String FIRST_WITHOUT_FAULT = "3.7.0";
+    private static final String FIRST_FIXED_VERSION = "3.7.0";
 
     private final LocalMember member;
     private final KeyValueStore store;
@@ -45,28 +45,27 @@ final class OldMemberCheck {
 
     /** Whether a write has to pass {@link #check}. */
     boolean appliesTo(KvCall call) {
-        boolean hasCheckedRange =
+        boolean mayRejectRange =
                 call.isFastPath()
                         ? call.returnsPairs() && auth.isEnabled()
-                        : call.message() instanceof TxnRequest txn && hasCheckedRange(txn);
-        return hasCheckedRange && canBeOldMembers();
+                        : call.message() instanceof TxnRequest txn && mayRejectRange(txn);
+        return mayRejectRange && mayHaveOldMembers();
     }
 
-    private boolean canBeOldMembers() {
+    private boolean mayHaveOldMembers() {
         String version = member.clusterVersion();
-        return version != null && Versions.compare(version, FIRST_WITHOUT_FAULT) < 0;
+        return version != null && Versions.compare(version, FIRST_FIXED_VERSION) < 0;
     }
 
     /**
      * Whether a range could be rejected, for its permissions or its revision. Ranges in nested
      * transactions do not matter, because old members do not skip them.
      */
-    private boolean hasCheckedRange(TxnRequest request) {
-        return hasCheckedRange(request.getSuccessList())
-                || hasCheckedRange(request.getFailureList());
+    private boolean mayRejectRange(TxnRequest request) {
+        return mayRejectRange(request.getSuccessList()) || mayRejectRange(request.getFailureList());
     }
 
-    private boolean hasCheckedRange(List<RequestOp> branch) {
+    private boolean mayRejectRange(List<RequestOp> branch) {
         for (RequestOp op : branch) {
             if (op.hasRequestRange()
                     && (auth.isEnabled() || op.getRequestRange().getRevision() != 0)) {

@@ -27,51 +27,50 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The body of a long range response. It reads the range a second time, part by part, as fast as the
- * receiver accepts it. Names in the code call a part a <em>piece</em>, and a <em>pair</em> is a key
- * with its value.
+ * The body of a long range response. It reads the range a second time, piece by piece, as fast as
+ * the receiver accepts it. A <em>pair</em> is a key with its value.
  *
  * <p>gRPC needs the size before a message, so a first pass has already determined it. The content
- * of a range at a certain revision never changes, so each part can be read through a new view. A
+ * of a range at a certain revision never changes, so each piece can be read through a new view. A
  * view is a pinned state of the store, and holds memory while it is open. None stays open during
  * the wait for a slow receiver. Compactions keep the revision until the response is complete,
  * within the limits of {@link HeldRevision}.
  *
- * <p>If there are many long lists, they take turns at preparing their next part. So they leave CPU
- * time for shorter requests.
+ * <p>If there are many long responses, they take turns at preparing their next piece. So they leave
+ * CPU time for shorter requests.
  *
- * <p>It has one part in memory at a time. A part ends after {@value #PIECE_KEYS} keys, or with the
- * pair that reaches {@value #PIECE_BYTES} bytes. If the first pair of a part is longer, it is read
- * in several parts. A response that is not in key order also keeps its keys, and reads one pair at
- * a time.
+ * <p>A response has one piece in memory at a time. A piece ends after {@value #PIECE_KEYS} keys, or
+ * with the pair that reaches {@value #PIECE_BYTES} bytes. If the first pair of a piece is longer
+ * than that, it is split over several pieces. A response that is not in key order also keeps its
+ * keys, and reads one pair at a time.
  */
 public final class PacedRange implements ResponsePacer.Body {
     /** A gRPC response below this size is always built in memory as a whole. */
-    private static final int BODY_BYTES_MIN = 1 << 20;
+    private static final int PACED_BYTES_MIN = 1 << 20;
 
     /**
-     * A response above this size is never built in memory as a whole, if it can be read in parts.
+     * A response above this size is never built in memory as a whole, if it can be read in pieces.
      */
     private static final int WHOLE_BYTES_MAX = 3 << 20;
 
     /**
-     * The memory needed in addition to a part: what the stream may still have to send when it takes
-     * the next part, and that part's keys.
+     * The memory needed in addition to a piece. It covers the piece's keys, and the bytes that are
+     * still unsent when the stream takes the piece.
      */
-    private static final int BESIDE_PIECE_BYTES = 64 << 10;
+    private static final int PIECE_OVERHEAD_BYTES = 64 << 10;
 
     // A response between the two sizes above is built as a whole while all responses together take
     // at most 16 MiB, and at most an eighth of the memory budget.
-    private static final long AT_ONCE_BYTES_MAX = 16 << 20;
-    private static final int AT_ONCE_BUDGET_PARTS = 8;
+    private static final long ALL_RESPONSES_BYTES_MAX = 16 << 20;
+    private static final int ALL_RESPONSES_BUDGET_DIVISOR = 8;
 
     private static final int PIECE_KEYS = 256;
     private static final int PIECE_BYTES = 512 << 10;
 
     /**
-     * Size of the parts for clients of the JSON gateway; shorter responses are built in memory. The
-     * parts are small, because many of these responses may wait for slow clients at the same time.
-     * For gRPC, {@link UnreadResponses} limits that.
+     * Size of the pieces for clients of the JSON gateway; shorter responses are built in memory.
+     * The pieces are small, because many of these responses may wait for slow clients at the same
+     * time. For gRPC, {@link UnreadResponses} limits the waiting responses.
      */
     private static final int GATEWAY_PIECE_BYTES = 128 << 10;
 
@@ -81,74 +80,78 @@ public final class PacedRange implements ResponsePacer.Body {
      * @param tail the fields after the pairs
      * @param keys the keys in the order of the response; empty if that is the key order
      */
-    public record Found(RangeSize size, ResponseBody tail, List<byte[]> keys) {
+    public record FirstPass(RangeSize size, ResponseBody tail, List<byte[]> keys) {
         /** The size of the response without its header. */
-        public long bytes() {
+        public long sizeWithoutHeader() {
             return size.bytes() + tail.size();
         }
     }
 
-    private final HeldRevision held;
+    private final HeldRevision heldRevision;
     private final RangeRequest request;
-    private final Found found;
+    private final FirstPass firstPass;
     private final int size;
-    private final int pairs;
-    private final ResponsePacer pace;
+    private final int pairCount;
+    private final ResponsePacer callPacer;
 
     /**
-     * The <i>list turns</i>, which limit how many long responses prepare a part at the same time.
+     * The <i>list turns</i>, which limit how many long responses prepare a piece at the same time.
      */
-    private final Semaphore turns;
+    private final Semaphore listTurns;
 
     private final MemoryBudget memory;
 
     /**
-     * @param held the revision being read; released when the response is complete or closed
-     * @param pace the call, which gives the scheduler's turns and tells when a gRPC client has room
+     * @param heldRevision the revision being read; released when the response is complete or closed
+     * @param callPacer gets the call's turns from the scheduler, and tells when a gRPC client can
+     *     take more data
      */
     public PacedRange(
             ServiceContext context,
             RangeRequest request,
-            HeldRevision held,
-            Found found,
-            ResponsePacer pace) {
-        this.held = held;
-        this.turns = context.threads().listTurns();
+            HeldRevision heldRevision,
+            FirstPass firstPass,
+            ResponsePacer callPacer) {
+        this.heldRevision = heldRevision;
+        this.listTurns = context.threads().longListPermits();
         this.memory = context.memory();
         // A response that is not in key order reads its kept keys one by one, so it needs no range
         // end.
         this.request =
-                found.keys().isEmpty() ? request : request.toBuilder().clearRangeEnd().build();
-        this.found = found;
-        this.size = Math.toIntExact(found.bytes());
-        this.pairs = Math.toIntExact(found.size().pairs());
-        this.pace = pace;
+                firstPass.keys().isEmpty() ? request : request.toBuilder().clearRangeEnd().build();
+        this.firstPass = firstPass;
+        this.size = Math.toIntExact(firstPass.sizeWithoutHeader());
+        this.pairCount = Math.toIntExact(firstPass.size().pairs());
+        this.callPacer = callPacer;
     }
 
     /**
-     * Whether a response should be sent in parts, which costs a second pass over the range. A
+     * Whether a response should be sent in pieces, which costs a second pass over the range. A
      * response of 1 to 3 MiB is built in memory instead while all responses together hold little
      * memory, because that is faster.
      *
-     * @param ofGateway whether it is for the gateway
+     * @param isForGateway whether it is for the gateway
      */
-    public static boolean suits(long bodyBytes, boolean ofGateway, MemoryBudget memory) {
-        if (ofGateway) {
+    public static boolean shouldPace(long bodyBytes, boolean isForGateway, MemoryBudget memory) {
+        if (isForGateway) {
             return bodyBytes >= GATEWAY_PIECE_BYTES;
         }
-        long room = Math.min(AT_ONCE_BYTES_MAX, memory.limitBytes() / AT_ONCE_BUDGET_PARTS);
+        long room =
+                Math.min(
+                        ALL_RESPONSES_BYTES_MAX,
+                        memory.limitBytes() / ALL_RESPONSES_BUDGET_DIVISOR);
         return bodyBytes > WHOLE_BYTES_MAX
-                || (bodyBytes >= BODY_BYTES_MIN
+                || (bodyBytes >= PACED_BYTES_MIN
                         && memory.chargedBytes(Use.READS) + bodyBytes > room);
     }
 
-    /** How much memory the parts of a response take at a time. */
-    public static int pieceBytes(int largestPairBytes) {
-        return PIECE_BYTES + largestPairBytes + BESIDE_PIECE_BYTES;
+    /** How much memory a response takes at a time while it is sent in pieces. */
+    public static int memoryPerPiece(int largestPairBytes) {
+        return PIECE_BYTES + largestPairBytes + PIECE_OVERHEAD_BYTES;
     }
 
-    int pieceBytes() {
-        return pieceBytes(found.size().largestPairBytes());
+    int memoryPerPiece() {
+        return memoryPerPiece(firstPass.size().largestPairBytes());
     }
 
     @Override
@@ -164,7 +167,7 @@ public final class PacedRange implements ResponsePacer.Body {
     @Override
     public void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct)
             throws IOException {
-        write(out, direct, pace, PIECE_BYTES);
+        write(out, direct, callPacer, PIECE_BYTES);
     }
 
     /**
@@ -173,7 +176,7 @@ public final class PacedRange implements ResponsePacer.Body {
      */
     @Override
     public void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException {
-        int bytes = pieceBytes();
+        int bytes = memoryPerPiece();
         memory.chargeBacklog(Use.READS, bytes);
         try {
             write(out, /* direct= */ null, receiver, GATEWAY_PIECE_BYTES);
@@ -184,7 +187,7 @@ public final class PacedRange implements ResponsePacer.Body {
 
     @Override
     public void close() {
-        held.close();
+        heldRevision.close();
     }
 
     private void write(
@@ -193,7 +196,7 @@ public final class PacedRange implements ResponsePacer.Body {
             ResponsePacer receiver,
             int bytesMax)
             throws IOException {
-        try (held) {
+        try (heldRevision) {
             writePieces(out, direct, receiver, bytesMax);
         }
     }
@@ -204,56 +207,61 @@ public final class PacedRange implements ResponsePacer.Body {
             ResponsePacer receiver,
             int bytesMax)
             throws IOException {
-        long revision = held.revision();
+        long revision = heldRevision.revision();
         ByteString key = request.getKey();
-        int left = pairs;
-        // How many bytes are written of a pair that needs several parts.
+        int pairsLeft = pairCount;
+        // If a pair needs several pieces: how many of its bytes are already written.
         int writtenOfPair = 0;
-        // A pair that is read costs time even if it does not fit into the part. So read about as
+        // A pair that is read costs time even if it does not fit into the piece. So read about as
         // many as fit, going by their average size.
-        int keysPerPart = Math.clamp((long) bytesMax * pairs / size + 1, 1, PIECE_KEYS);
-        while (left > 0) {
+        int keysPerPiece = Math.clamp((long) bytesMax * pairCount / size + 1, 1, PIECE_KEYS);
+        while (pairsLeft > 0) {
             out.flush();
             Runnable endTurn = awaitTurn(receiver, Math.min(size, bytesMax));
-            try (ReadView view = held.read()) {
-                if (!found.keys().isEmpty()) {
-                    key = UnsafeByteOperations.unsafeWrap(found.keys().get(pairs - left));
+            try (ReadView view = heldRevision.read()) {
+                if (!firstPass.keys().isEmpty()) {
+                    key =
+                            UnsafeByteOperations.unsafeWrap(
+                                    firstPass.keys().get(pairCount - pairsLeft));
                 }
                 RangeQuery next =
-                        RangeQueries.with(
-                                found.size().keys(),
+                        RangeQueries.withKeysOnly(
+                                firstPass.size().keysOnly(),
                                 RangeQueries.of(
-                                        request, key, Math.min(left, keysPerPart), revision));
+                                        request, key, Math.min(pairsLeft, keysPerPiece), revision));
                 RangeResult piece = view.pieceWithin(next, bytesMax);
                 if (piece.size() == 0) {
                     throw new IOException("a range has changed at revision " + revision);
                 }
-                int written = 1;
+                int pairsWritten = 1;
                 if (piece.encodedSize(0) > bytesMax) {
-                    keysPerPart = 1;
-                    writtenOfPair = RangeBody.writePart(piece, writtenOfPair, bytesMax, out);
+                    keysPerPiece = 1;
+                    writtenOfPair =
+                            RangeBody.writePartOfFirstPair(piece, writtenOfPair, bytesMax, out);
                     if (writtenOfPair < piece.encodedSize(0)) {
                         continue;
                     }
                     writtenOfPair = 0;
                 } else {
-                    written = RangeBody.writePairs(piece, bytesMax, out, direct);
-                    keysPerPart =
-                            written < piece.size()
-                                    ? written
-                                    : Math.min(2 * keysPerPart, PIECE_KEYS);
+                    pairsWritten = RangeBody.writePairs(piece, bytesMax, out, direct);
+                    keysPerPiece =
+                            pairsWritten < piece.size()
+                                    ? pairsWritten
+                                    : Math.min(2 * keysPerPiece, PIECE_KEYS);
                 }
-                left -= written;
+                pairsLeft -= pairsWritten;
                 // Continue at the smallest key after the last one that was written.
-                key = UnsafeByteOperations.unsafeWrap(piece.key(written - 1)).concat(KeyBytes.ZERO);
+                key =
+                        UnsafeByteOperations.unsafeWrap(piece.key(pairsWritten - 1))
+                                .concat(KeyBytes.ZERO);
             } catch (MvccException compacted) {
                 throw new IOException("delayed a compaction for too long", compacted);
             } finally {
-                turns.release();
+                listTurns.release();
                 endTurn.run();
             }
         }
-        found.tail().writeTo(out);
+        firstPass.tail().writeTo(out);
     }
 
     /**
@@ -263,9 +271,10 @@ public final class PacedRange implements ResponsePacer.Body {
      * @param endTurn ends the scheduler's turn
      * @return {@code endTurn}
      */
-    static Runnable withListTurn(Runnable endTurn, Semaphore turns) throws InterruptedException {
+    static Runnable acquireListTurn(Runnable endTurn, Semaphore listTurns)
+            throws InterruptedException {
         try {
-            turns.acquire();
+            listTurns.acquire();
             return endTurn;
         } catch (InterruptedException e) {
             endTurn.run();
@@ -282,7 +291,7 @@ public final class PacedRange implements ResponsePacer.Body {
             if (!receiver.awaitRoom()) {
                 throw new IOException("the receiver has disconnected");
             }
-            return withListTurn(pace.awaitTurn(bytes), turns);
+            return acquireListTurn(callPacer.awaitTurn(bytes), listTurns);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("the server is stopping");

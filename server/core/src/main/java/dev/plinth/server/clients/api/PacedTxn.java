@@ -34,25 +34,25 @@ final class PacedTxn implements ResponsePacer.Body {
     /**
      * The response to one range.
      *
-     * @param start the whole response, or only its header if {@code pairs} follows
+     * @param head the whole response, or only its header if {@code pairs} follows
      * @param bytes the size of the whole response
      */
-    private record Part(RangeResponse start, @Nullable PacedRange pairs, long bytes) {}
+    private record RangePart(RangeResponse head, @Nullable PacedRange pairs, long bytes) {}
 
     /** The fields of the response that come before the ranges. */
-    private final TxnResponse start;
+    private final TxnResponse head;
 
-    private final List<Part> parts = new ArrayList<>();
+    private final List<RangePart> parts = new ArrayList<>();
     private long bytes;
 
     private PacedTxn(boolean succeeded) {
-        start = TxnResponse.newBuilder().setSucceeded(succeeded).build();
-        bytes = start.getSerializedSize();
+        head = TxnResponse.newBuilder().setSucceeded(succeeded).build();
+        bytes = head.getSerializedSize();
     }
 
     /**
-     * Returns the transaction in which each range whose pairs can be read later only counts its
-     * keys.
+     * Returns a copy of the transaction with {@code count_only} set on each range whose pairs can
+     * be read later.
      */
     static TxnRequest outline(TxnRequest request) {
         TxnRequest.Builder outline = request.toBuilder();
@@ -74,23 +74,26 @@ final class PacedTxn implements ResponsePacer.Body {
     /**
      * Measures the pairs, and holds their revisions until the body is written or closed.
      *
-     * @param outlined the response to the {@link #outline}, from the same view
+     * @param outlineResponse the response to the {@link #outline}, from the same view
      * @return null if a revision was compacted just now
      */
     static @Nullable PacedTxn of(
             ServiceContext context,
             TxnRequest request,
-            TxnResponse outlined,
+            TxnResponse outlineResponse,
             ReadView view,
             KvCall call) {
         List<RequestOp> branch =
-                outlined.getSucceeded() ? request.getSuccessList() : request.getFailureList();
-        PacedTxn txn = new PacedTxn(outlined.getSucceeded());
+                outlineResponse.getSucceeded()
+                        ? request.getSuccessList()
+                        : request.getFailureList();
+        PacedTxn txn = new PacedTxn(outlineResponse.getSucceeded());
         boolean isComplete = false;
         try {
             for (int i = 0; i < branch.size(); i++) {
-                RangeResponse counted = outlined.getResponses(i).getResponseRange();
-                Part part = part(context, branch.get(i).getRequestRange(), counted, view, call);
+                RangeResponse counted = outlineResponse.getResponses(i).getResponseRange();
+                RangePart part =
+                        measureRange(context, branch.get(i).getRequestRange(), counted, view, call);
                 if (part == null) {
                     return null;
                 }
@@ -109,7 +112,7 @@ final class PacedTxn implements ResponsePacer.Body {
     }
 
     /** Measures one range, and holds its revision. Returns null if that was compacted just now. */
-    private static @Nullable Part part(
+    private static @Nullable RangePart measureRange(
             ServiceContext context,
             RangeRequest range,
             RangeResponse counted,
@@ -120,29 +123,29 @@ final class PacedTxn implements ResponsePacer.Body {
                         context.state().member()::showsLeasesOfKeys, RangeQueries.of(range));
         RangeSize size = new RangeSize(query);
         do {
-            // This throws if the call was cancelled or has timed out.
-            call.pass();
+            call.throwIfCancelled();
         } while (isPaced(range) && size.addPiece(view));
         if (size.pairs() == 0) {
             // The range has no pairs to read later, so the outline's response is complete.
-            return new Part(counted, /* pairs= */ null, counted.getSerializedSize());
+            return new RangePart(counted, /* pairs= */ null, counted.getSerializedSize());
         }
         RangeResponse header = RangeResponse.newBuilder().setHeader(counted.getHeader()).build();
-        var found =
-                new PacedRange.Found(
+        var firstPass =
+                new PacedRange.FirstPass(
                         size,
                         RangeBody.tail(size.more(), counted.getCount()),
                         /* keys= */ List.of());
-        long bytes = header.getSerializedSize() + found.bytes();
+        long bytes = header.getSerializedSize() + firstPass.sizeWithoutHeader();
         if (bytes > Integer.MAX_VALUE) {
             // The caller refuses such a response by its size.
-            return new Part(header, /* pairs= */ null, bytes);
+            return new RangePart(header, /* pairs= */ null, bytes);
         }
         long revision = range.getRevision() > 0 ? range.getRevision() : view.revision();
         HeldRevision held = context.state().store().hold(revision);
         return held == null
                 ? null
-                : new Part(header, new PacedRange(context, range, held, found, call), bytes);
+                : new RangePart(
+                        header, new PacedRange(context, range, held, firstPass, call), bytes);
     }
 
     /** The size of a field with a one-byte tag and a length. */
@@ -151,18 +154,18 @@ final class PacedTxn implements ResponsePacer.Body {
     }
 
     /** The most memory that the pairs take at a time while this body is sent. */
-    long pieceBytes() {
-        long most = 0;
-        for (Part part : parts) {
+    long memoryPerPiece() {
+        long largestBytes = 0;
+        for (RangePart part : parts) {
             if (part.pairs() != null) {
-                most = Math.max(most, part.pairs().pieceBytes());
+                largestBytes = Math.max(largestBytes, part.pairs().memoryPerPiece());
             }
         }
-        return Math.min(most, bytes);
+        return Math.min(largestBytes, bytes);
     }
 
-    /** The size, also if it is larger than a message can be. */
-    long bytes() {
+    /** Like {@link #size}, but also works for a body that is too large for a message. */
+    long sizeAsLong() {
         return bytes;
     }
 
@@ -194,11 +197,12 @@ final class PacedTxn implements ResponsePacer.Body {
 
     private void write(CodedOutputStream out, PairWriter writer) throws IOException {
         try {
-            start.writeTo(out);
-            for (Part part : parts) {
-                begin(out, TxnResponse.RESPONSES_FIELD_NUMBER, fieldBytes(part.bytes()));
-                begin(out, ResponseOp.RESPONSE_RANGE_FIELD_NUMBER, part.bytes());
-                part.start().writeTo(out);
+            head.writeTo(out);
+            for (RangePart part : parts) {
+                writeTagAndLength(
+                        out, TxnResponse.RESPONSES_FIELD_NUMBER, fieldBytes(part.bytes()));
+                writeTagAndLength(out, ResponseOp.RESPONSE_RANGE_FIELD_NUMBER, part.bytes());
+                part.head().writeTo(out);
                 if (part.pairs() != null) {
                     writer.write(part.pairs());
                 }
@@ -208,7 +212,7 @@ final class PacedTxn implements ResponsePacer.Body {
         }
     }
 
-    private static void begin(CodedOutputStream out, int field, long contentBytes)
+    private static void writeTagAndLength(CodedOutputStream out, int field, long contentBytes)
             throws IOException {
         out.writeTag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED);
         out.writeUInt64NoTag(contentBytes);
@@ -216,7 +220,7 @@ final class PacedTxn implements ResponsePacer.Body {
 
     @Override
     public void close() {
-        for (Part part : parts) {
+        for (RangePart part : parts) {
             if (part.pairs() != null) {
                 part.pairs().close();
             }

@@ -37,7 +37,8 @@ final class Proposer {
 
         /**
          * The client's call that this outcome refers to; null if there is none. The proposal keeps
-         * that call in memory even if it is cancelled, so it is charged to the memory budget.
+         * the call in memory even after a cancellation, so the call stays charged to the memory
+         * budget.
          */
         default @Nullable UnaryCall call() {
             return null;
@@ -45,7 +46,7 @@ final class Proposer {
     }
 
     /** Memory that a proposal needs in addition to its entry. */
-    private static final int PROPOSAL_BYTES = 512;
+    private static final int PROPOSAL_OVERHEAD_BYTES = 512;
 
     /**
      * Entries up to this size are accepted even if the disk is nearly full. That is enough for the
@@ -56,24 +57,24 @@ final class Proposer {
     private final LocalMember member;
     private final int requestBytesMax;
     private final MemoryBudget memory;
-    private final Consumer<RefusedException> failures;
+    private final Consumer<RefusedException> onFailure;
 
     Proposer(LocalMember member, int requestBytesMax, MemoryBudget memory) {
-        this(member, requestBytesMax, memory, /* failures= */ _ -> {});
+        this(member, requestBytesMax, memory, /* onFailure= */ _ -> {});
     }
 
     /**
-     * @param failures called for every request that got no result from the log
+     * @param onFailure called for every request that got no result from the log
      */
     Proposer(
             LocalMember member,
             int requestBytesMax,
             MemoryBudget memory,
-            Consumer<RefusedException> failures) {
+            Consumer<RefusedException> onFailure) {
         this.member = member;
         this.requestBytesMax = requestBytesMax;
         this.memory = memory;
-        this.failures = failures;
+        this.onFailure = onFailure;
     }
 
     /**
@@ -82,13 +83,13 @@ final class Proposer {
      * @param field the request's field number in {@code InternalRaftRequest}, the message that a
      *     log entry contains
      */
-    void write(int field, MessageLite request, Caller caller, UnaryCall call)
+    void propose(int field, MessageLite request, Caller caller, UnaryCall call)
             throws RefusedException {
-        write(field, request, caller, new Response(call));
+        propose(field, request, caller, new Responder(call));
     }
 
     /** Proposes a request like the method above, but passes the result to {@code outcome}. */
-    void write(int field, MessageLite request, Caller caller, Outcome outcome)
+    void propose(int field, MessageLite request, Caller caller, Outcome outcome)
             throws RefusedException {
         long id = member.nextRequestId();
         RequestHeader header =
@@ -101,25 +102,29 @@ final class Proposer {
         charge(entry, entry.length);
         UnaryCall call = outcome.call();
         if (call != null) {
-            call.permit().beginProposal(call.reader().length(), /* takesTurn= */ false);
+            call.permit().beginProposal(call.reader().length(), /* keepsTurn= */ false);
         }
-        member.propose(new Pending(id, entry, outcome));
+        member.propose(new ChargedProposal(id, entry, outcome));
     }
 
     /**
      * Proposes a change of users, roles or alarms, and responds to the call with the result.
      *
-     * @param policy reserves the memory that the change adds, and refuses the change if there is
-     *     none
+     * @param policy reserves the memory that the change adds, and refuses the change if that memory
+     *     is not available
      */
-    void writeSetting(
+    void proposeSetting(
             int field, MessageLite request, Caller caller, UnaryCall call, ClientPolicy policy)
             throws RefusedException {
-        Runnable done = policy.reserveSetting(request);
+        Runnable releaseReservation = policy.reserveSetting(request);
         try {
-            write(field, request, caller, new Reserved(new Response(call), done));
+            propose(
+                    field,
+                    request,
+                    caller,
+                    new ReleasingOutcome(new Responder(call), releaseReservation));
         } catch (RefusedException refused) {
-            done.run();
+            releaseReservation.run();
             throw refused;
         }
     }
@@ -140,7 +145,7 @@ final class Proposer {
         if (length > SMALL_ENTRY_BYTES && !memory.quotas().disk().mayGrow()) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
-        memory.chargeWrite(entry.length + PROPOSAL_BYTES);
+        memory.chargeWrite(entry.length + PROPOSAL_OVERHEAD_BYTES);
     }
 
     /**
@@ -149,9 +154,9 @@ final class Proposer {
      * @param failure why there is no result from the log; null if there is one
      */
     void release(byte[] entry, @Nullable RefusedException failure) {
-        memory.releaseWrite(entry.length + PROPOSAL_BYTES);
+        memory.releaseWrite(entry.length + PROPOSAL_OVERHEAD_BYTES);
         if (failure != null) {
-            failures.accept(failure);
+            onFailure.accept(failure);
         }
     }
 
@@ -165,7 +170,7 @@ final class Proposer {
     }
 
     /** Responds to a call with the result of its request. */
-    record Response(UnaryCall call) implements Outcome {
+    record Responder(UnaryCall call) implements Outcome {
         @Override
         public void applied(ApplyResult result) {
             respond(call, result);
@@ -186,7 +191,8 @@ final class Proposer {
      * Releases the policy's reservation when the proposal ends, and then passes the result on. The
      * call's end cannot do that, because the proposal may outlast a cancelled call.
      */
-    private record Reserved(Outcome outcome, Runnable done) implements Outcome {
+    private record ReleasingOutcome(Outcome outcome, Runnable releaseReservation)
+            implements Outcome {
         @Override
         public @Nullable UnaryCall call() {
             return outcome.call();
@@ -194,13 +200,13 @@ final class Proposer {
 
         @Override
         public void applied(ApplyResult result) {
-            done.run();
+            releaseReservation.run();
             outcome.applied(result);
         }
 
         @Override
         public void failed(RefusedException reason) {
-            done.run();
+            releaseReservation.run();
             outcome.failed(reason);
         }
 
@@ -211,10 +217,10 @@ final class Proposer {
     }
 
     /** A proposal that releases its charges when it ends, and then passes the result on. */
-    private final class Pending extends EntryProposal {
+    private final class ChargedProposal extends EntryProposal {
         private final Outcome outcome;
 
-        Pending(long requestId, byte[] entry, Outcome outcome) {
+        ChargedProposal(long requestId, byte[] entry, Outcome outcome) {
             super(requestId, entry);
             this.outcome = outcome;
         }

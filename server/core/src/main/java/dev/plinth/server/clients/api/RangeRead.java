@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class RangeRead {
     /**
-     * The memory that a kept key takes besides its bytes: its array's header, and the reference to
-     * it.
+     * The memory that a key takes besides its bytes while a sorted response keeps it: its array's
+     * header, and the reference to it.
      */
-    private static final int KEPT_KEY_BYTES = 24;
+    private static final int KEY_OVERHEAD_BYTES = 24;
 
     private final ServiceContext context;
     private final KeyValueStore store;
@@ -66,15 +66,16 @@ final class RangeRead {
 
     void run() throws RefusedException {
         try {
-            while (!read()) {
-                // The revision was compacted before the response could begin, or long keys were
-                // added. If the request names a compacted revision, the next round fails.
+            while (!tryRead()) {
+                // Read again: the revision was compacted before the response could begin, or new
+                // long keys have made the result larger than measured. If the request itself names
+                // a compacted revision, the next round throws.
             }
         } catch (MvccException e) {
             long nanos = context.measurements().clock().monotonicNanos() - startNanos;
             context.measurements()
                     .recorder()
-                    .read(
+                    .recordRead(
                             "range",
                             request,
                             /* responseCount= */ 0,
@@ -87,38 +88,40 @@ final class RangeRead {
 
     /**
      * Responds, refuses, or begins to wait for memory, and then returns true. Returns false if the
-     * range must be read again at once. {@code readInPieces}, {@code readMeasured}, {@code respond}
-     * and {@code pace} return the same.
+     * range must be read again at once. The results of {@code measureAndRead}, {@code
+     * readMeasured}, {@code respond} and {@code respondInPieces} mean the same.
      */
-    private boolean read() throws RefusedException {
-        long current;
+    private boolean tryRead() throws RefusedException {
+        long currentRevision;
         HeldRevision held;
         try (ReadView view = store.read()) {
-            long keys = ResponseSizes.heldKeys(query, view);
-            // Read at once if the range has few keys in memory at a time, or if it is sorted and
-            // has no filter. Otherwise, measure it first.
-            if (keys <= ResponseSizes.AT_ONCE_KEYS
+            long keysInMemory = ResponseSizes.heldKeys(query, view);
+            // Read at once if only a few keys must be in memory at a time, or if the request has a
+            // custom sort order and no filter. Otherwise, measure the range first.
+            if (keysInMemory <= ResponseSizes.KEYS_AT_ONCE_MAX
                     || !(RangeQueries.isInKeyOrder(query) || isFiltered())) {
-                long foundBytes = ResponseSizes.found(query, keys, /* copiedBytes= */ 0);
-                if (!call.permit().reserveOrWait(foundBytes, retry)) {
+                long resultBytes =
+                        ResponseSizes.resultBytes(query, keysInMemory, /* copiedBytes= */ 0);
+                if (!call.permit().reserveOrWait(resultBytes, retry)) {
                     return true;
                 }
                 RangeResult result =
                         view.rangeWithin(
-                                query, ResponseSizes.copiedMax(keys, /* copiedBytes= */ 0));
+                                query,
+                                ResponseSizes.copiedBytesMax(keysInMemory, /* copiedBytes= */ 0));
                 if (result != null) {
-                    return respond(result, foundBytes);
+                    return respond(result, resultBytes);
                 }
                 // The keys are far longer than usual, so they must be measured.
             }
             if (!call.permit()
-                    .reserveOrWait(PacedRange.pieceBytes(/* largestPairBytes= */ 0), retry)) {
+                    .reserveOrWait(PacedRange.memoryPerPiece(/* largestPairBytes= */ 0), retry)) {
                 return true;
             }
-            current = view.revision();
-            held = hold(current);
+            currentRevision = view.revision();
+            held = hold(currentRevision);
         }
-        return held != null && readInPieces(held, current);
+        return held != null && measureAndRead(held, currentRevision);
     }
 
     private boolean isFiltered() {
@@ -137,31 +140,34 @@ final class RangeRead {
      * Measures a long range piece by piece, and then responds. Each piece has a view of its own, so
      * writes that go on meanwhile can reuse the index's memory.
      */
-    private boolean readInPieces(HeldRevision held, long current) throws RefusedException {
-        // The same query, but at the held revision.
-        RangeQuery fixed =
-                RangeQueries.with(
+    private boolean measureAndRead(HeldRevision held, long currentRevision)
+            throws RefusedException {
+        RangeQuery queryAtHeldRevision =
+                RangeQueries.withKeysOnly(
                         query.keys(),
                         RangeQueries.of(
                                 request, request.getKey(), request.getLimit(), held.revision()));
-        RangeSize size = new RangeSize(fixed);
+        RangeSize size = new RangeSize(queryAtHeldRevision);
         boolean isSending = false;
         try {
-            for (boolean goesOn = true; goesOn; ) {
+            for (boolean hasMore = true; hasMore; ) {
                 try (ReadView view = held.read()) {
-                    goesOn = size.addPiece(view);
+                    hasMore = size.addPiece(view);
                 }
             }
             boolean isLong =
-                    size.pairs() > ResponseSizes.AT_ONCE_KEYS
+                    size.pairs() > ResponseSizes.KEYS_AT_ONCE_MAX
                             || size.copiedBytes(size.pairs()) > RangeSize.UNCHARGED_COPIED_BYTES;
             if (isLong && RangeQueries.isInKeyOrder(query)) {
-                long count = size.more() || isFiltered() ? count(fixed, held) : size.pairs();
+                long count =
+                        size.more() || isFiltered()
+                                ? count(queryAtHeldRevision, held)
+                                : size.pairs();
                 context.state().auth().checkUnchanged(caller);
-                var found =
-                        new PacedRange.Found(
+                var firstPass =
+                        new PacedRange.FirstPass(
                                 size, RangeBody.tail(size.more(), count), /* keys= */ List.of());
-                isSending = sendPaced(held, current, found, /* keyBytes= */ 0);
+                isSending = sendPaced(held, currentRevision, firstPass, /* keyBytes= */ 0);
                 return true;
             }
         } finally {
@@ -172,47 +178,48 @@ final class RangeRead {
         return readMeasured(size);
     }
 
-    private static long count(RangeQuery fixed, HeldRevision held) {
+    private static long count(RangeQuery queryAtHeldRevision, HeldRevision held) {
         try (ReadView view = held.read()) {
-            return ResponseSizes.count(fixed, view);
+            return ResponseSizes.countKeys(queryAtHeldRevision, view);
         }
     }
 
     /** Reads a range as a whole, after reserving the memory that its measured size needs. */
     private boolean readMeasured(RangeSize size) throws RefusedException {
-        long keys = Math.min(size.pairs(), query.heldKeysMax());
-        long copiedBytes = size.copiedBytes(keys);
-        long foundBytes = ResponseSizes.found(query, keys, copiedBytes);
-        if (!call.permit().reserveOrWait(foundBytes, retry)) {
+        long keysInMemory = Math.min(size.pairs(), query.heldKeysMax());
+        long copiedBytes = size.copiedBytes(keysInMemory);
+        long resultBytes = ResponseSizes.resultBytes(query, keysInMemory, copiedBytes);
+        if (!call.permit().reserveOrWait(resultBytes, retry)) {
             return true;
         }
         try (ReadView view = store.read()) {
             RangeResult result =
-                    view.rangeWithin(query, ResponseSizes.copiedMax(keys, copiedBytes));
-            return result != null && respond(result, foundBytes);
+                    view.rangeWithin(
+                            query, ResponseSizes.copiedBytesMax(keysInMemory, copiedBytes));
+            return result != null && respond(result, resultBytes);
         }
     }
 
     /**
-     * Sends a result, as a whole or in parts.
+     * Sends a result, as a whole or in pieces.
      *
-     * @param foundBytes the memory that is already reserved for the result
+     * @param resultBytes the memory that is already reserved for the result
      */
-    private boolean respond(RangeResult result, long foundBytes) throws RefusedException {
+    private boolean respond(RangeResult result, long resultBytes) throws RefusedException {
         context.state().auth().checkUnchanged(caller);
         RangeBody body = RangeBody.of(result);
-        if (call.refusesSize(result.revision(), body.bytes())) {
+        if (call.refuseIfTooLarge(result.revision(), body.bytes())) {
             return true;
         }
-        if (PacedRange.suits(body.bytes(), call.isOfGateway(), context.memory())) {
+        if (PacedRange.shouldPace(body.bytes(), call.isInProcess(), context.memory())) {
             long keyBytes = RangeQueries.isInKeyOrder(query) ? 0 : keptKeyBytes(result);
-            // In parts, a sorted response keeps all its keys. That saves memory only if they are a
-            // small part of it.
+            // A sorted response that is sent in pieces keeps all its keys in memory. So pieces save
+            // memory only if the keys are a small share of the response.
             if (keyBytes < body.bytes() / 2) {
-                return pace(result, foundBytes, keyBytes);
+                return respondInPieces(result, resultBytes, keyBytes);
             }
         }
-        if (call.permit().reserveOrWait(foundBytes + body.size(), retry)) {
+        if (call.permit().reserveOrWait(resultBytes + body.size(), retry)) {
             record(result.size(), body.size());
             call.respond(result.revision(), body);
         }
@@ -222,20 +229,20 @@ final class RangeRead {
     private static long keptKeyBytes(RangeResult result) {
         long bytes = 0;
         for (int i = 0; i < result.size(); i++) {
-            bytes += KEPT_KEY_BYTES + result.key(i).length;
+            bytes += KEY_OVERHEAD_BYTES + result.key(i).length;
         }
         return bytes;
     }
 
     /**
-     * Sends a result that was found already in parts, as a {@link PacedRange}.
+     * Sends a result in pieces, as a {@link PacedRange}.
      *
      * @param keyBytes the memory for the keys of a sorted result; 0 if it is in key order
      */
-    private boolean pace(RangeResult result, long foundBytes, long keyBytes) {
+    private boolean respondInPieces(RangeResult result, long resultBytes, long keyBytes) {
         RangeSize size = RangeSize.of(query, result);
-        long pieceBytes = PacedRange.pieceBytes(size.largestPairBytes());
-        if (!call.permit().reserveOrWait(Math.max(foundBytes, pieceBytes) + keyBytes, retry)) {
+        long pieceBytes = PacedRange.memoryPerPiece(size.largestPairBytes());
+        if (!call.permit().reserveOrWait(Math.max(resultBytes, pieceBytes) + keyBytes, retry)) {
             return true;
         }
         List<byte[]> keys = new ArrayList<>(keyBytes > 0 ? result.size() : 0);
@@ -250,40 +257,44 @@ final class RangeRead {
         if (held == null) {
             return false;
         }
-        var found = new PacedRange.Found(size, RangeBody.tail(result.more(), result.count()), keys);
-        if (!sendPaced(held, result.revision(), found, keyBytes)) {
+        var firstPass =
+                new PacedRange.FirstPass(size, RangeBody.tail(result.more(), result.count()), keys);
+        if (!sendPaced(held, result.revision(), firstPass, keyBytes)) {
             held.close();
         }
         return true;
     }
 
     /**
-     * Starts to send the response in parts, and returns true. The response then owns {@code held}.
+     * Starts to send the response in pieces, and returns true. The response then owns {@code held}.
      * Returns false if the call was refused or waits for memory.
      */
     private boolean sendPaced(
-            HeldRevision held, long current, PacedRange.Found found, long keyBytes) {
-        long bytes = PacedRange.pieceBytes(found.size().largestPairBytes()) + keyBytes;
-        if (call.refusesSize(current, found.bytes())
+            HeldRevision held,
+            long currentRevision,
+            PacedRange.FirstPass firstPass,
+            long keyBytes) {
+        long bytes = PacedRange.memoryPerPiece(firstPass.size().largestPairBytes()) + keyBytes;
+        if (call.refuseIfTooLarge(currentRevision, firstPass.sizeWithoutHeader())
                 || !call.permit().reserveOrWait(bytes, retry)) {
             return false;
         }
         call.permit().shrinkResponseTo(bytes);
         // These bytes also count as part of the client's unread responses.
         call.permit().countUnread(Math.toIntExact(bytes));
-        PacedRange paced = new PacedRange(context, request, held, found, call);
-        record(Math.toIntExact(found.size().pairs()), paced.size());
-        context.threads().background().execute(() -> call.respond(current, paced));
+        PacedRange paced = new PacedRange(context, request, held, firstPass, call);
+        record(Math.toIntExact(firstPass.size().pairs()), paced.size());
+        context.threads().background().execute(() -> call.respond(currentRevision, paced));
         return true;
     }
 
     /** Records the read for the metrics and the log of slow calls. */
     private void record(int pairs, int bytes) {
         long doneNanos = context.measurements().clock().monotonicNanos();
-        call.read(startNanos, doneNanos);
+        call.recordReadTimes(startNanos, doneNanos);
         context.measurements()
                 .recorder()
-                .read(
+                .recordRead(
                         "range",
                         request,
                         pairs,

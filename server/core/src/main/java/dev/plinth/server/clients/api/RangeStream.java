@@ -50,18 +50,20 @@ import org.jspecify.annotations.Nullable;
  * <p>Each part opens a new view (a pinned state of the store), so a slow receiver does not pin any
  * memory. Compactions keep the revision until the last part, within the limits of {@link
  * HeldRevision}; etcd ends the stream instead. If any user's permissions change, the stream ends
- * before the next part; etcd only checks this after the last part. The number of keys per part
- * depends on the size of the previous part, and aims at a <em>target</em> size of at most {@code
- * --max-request-bytes}. A part of several key-value pairs is never larger than twice the target.
- * Only the last part contains the header, {@code more} and {@code count}, so all parts together
- * equal the response of a normal range.
+ * before the next part; etcd only checks this after the last part.
  *
- * <p>A stream holds memory only for the part that its client has not taken yet. It asks for that
- * when it knows the size, and reads the part again if it had to wait.
+ * <p>Each part aims at a <em>target</em> size of at most {@code --max-request-bytes}. The stream
+ * chooses its number of keys from the size of the previous part. A part of several key-value pairs
+ * is never larger than twice the target. Only the last part contains the header, {@code more} and
+ * {@code count}, so all parts together equal the response of a normal range.
+ *
+ * <p>A stream holds memory only for the part that its client has not taken yet. It reserves that
+ * memory once it knows the part's size. If it has to wait for the memory, it reads the part again
+ * afterwards.
  */
 final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     /** The number of keys in the first part. */
-    private static final long FIRST_CHUNK_KEYS = 10;
+    private static final long FIRST_PART_KEYS = 10;
 
     /** The most keys of a sorted range, which must fit into one part. */
     private static final long SORTED_KEYS_MAX = 10_000;
@@ -69,45 +71,45 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     /**
      * Parts have their full size while all responses together take at most a quarter of the budget.
      */
-    private static final int LONG_PARTS_BUDGET_PARTS = 4;
+    private static final int FULL_SIZE_BUDGET_DIVISOR = 4;
 
     /** The target while responses take more of the budget than that. */
     private static final int SHORT_TARGET_BYTES = 128 << 10;
 
     /**
      * If the client takes a part within this time, the stream keeps its memory for the next part,
-     * so that it does not queue once for each part. After a slower client, the stream gives the
-     * memory back, and waiting calls go first.
+     * so that it does not queue once for each part. If the client takes longer, the stream gives
+     * the memory back, and waiting calls go first.
      */
     private static final long SLOW_PART_NANOS = 1_000_000_000L;
 
     private final LocalMember member;
     private final KeyValueStore store;
     private final RequestValidator validator;
-    private final int targetBytes;
+    private final int targetBytesMax;
     private final AuthStore auth;
     private final MemoryBudget memory;
 
     /**
      * The <em>list turns</em>, which limit how many long responses prepare a part at the same time.
      */
-    private final Semaphore turns;
+    private final Semaphore listTurns;
 
     private final CallScheduler scheduler;
-    private final Executor reads;
+    private final Executor readPool;
     private final Clock clock;
 
     RangeStream(ServiceContext context) {
         this.auth = context.state().auth();
         this.memory = context.memory();
-        this.turns = context.threads().listTurns();
+        this.listTurns = context.threads().longListPermits();
         this.scheduler = context.scheduler();
-        this.reads = context.threads().reads();
+        this.readPool = context.threads().reads();
         this.clock = context.measurements().clock();
         this.member = context.state().member();
         this.store = context.state().store();
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
-        this.targetBytes = context.limits().requestBytesMax();
+        this.targetBytesMax = context.limits().requestBytesMax();
     }
 
     @Override
@@ -122,27 +124,27 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     public void run(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkRead(caller, request.getKey(), request.getRangeEnd());
-        // Wait for the rate limits. Afterwards, they also count the bytes that were sent.
-        LongConsumer limits = scheduler.awaitLimits(sender.call(), request);
+        // Wait for the rate limits.
+        LongConsumer chargeRateLimits = scheduler.awaitLimits(sender.call(), request);
         try {
             read(request, caller, sender);
         } finally {
-            limits.accept(sender.sentBytes());
+            chargeRateLimits.accept(sender.sentBytes());
         }
     }
 
     private void read(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         if (request.getCountOnly()) {
-            count(request, caller, sender);
+            sendCount(request, caller, sender);
             return;
         }
-        try (StreamMemory held = new StreamMemory(memory, sender)) {
-            Output output = new Output(sender, held);
+        try (StreamMemory reservation = new StreamMemory(memory, sender)) {
+            Output output = new Output(sender, reservation);
             if (request.getSortTarget() == RangeRequest.SortTarget.KEY) {
-                chunks(request, caller, output);
+                streamInKeyOrder(request, caller, output);
             } else {
-                sorted(request, caller, output);
+                streamSorted(request, caller, output);
             }
         }
     }
@@ -150,14 +152,14 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     /** Sends the parts of one stream, each with the memory for its size. One thread at a time. */
     private final class Output {
         final StreamSender sender;
-        private final StreamMemory held;
+        private final StreamMemory reservation;
 
         /** The memory that the next part needs but did not get; 0 if it lacks none. */
         private long lackingBytes;
 
-        Output(StreamSender sender, StreamMemory held) {
+        Output(StreamSender sender, StreamMemory reservation) {
             this.sender = sender;
-            this.held = held;
+            this.reservation = reservation;
         }
 
         boolean lacksMemory() {
@@ -171,17 +173,17 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 return false;
             }
             if (clock.monotonicNanos() - begunNanos > SLOW_PART_NANOS) {
-                held.release();
+                reservation.release();
             }
-            return !lacksMemory() || held.reserve(lackingBytes);
+            return !lacksMemory() || reservation.reserve(lackingBytes);
         }
 
         /**
-         * Cancels the wait for more memory if the stream holds some. Returns true if no wait
-         * remains; the caller should then try a shorter part.
+         * If the stream already holds some memory, gives up waiting for more. Returns true if the
+         * stream need not wait; the caller should then try a shorter part.
          */
-        boolean settlesForLess() {
-            if (held.holdsAny()) {
+        boolean tryCancelMemoryWait() {
+            if (reservation.holdsAny()) {
                 lackingBytes = 0;
             }
             return !lacksMemory();
@@ -194,7 +196,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         boolean trySend(EncodedResponse part) {
             // Even the smallest budget must let a stream through.
             long bytes = Math.min(part.size(), memory.limitBytes() / 2);
-            lackingBytes = held.tryReserve(bytes) ? 0 : bytes;
+            lackingBytes = reservation.tryReserve(bytes) ? 0 : bytes;
             if (lacksMemory()) {
                 part.release();
                 return false;
@@ -208,10 +210,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
      * Sends a sorted range as one part, or refuses it if it is too large for that. etcd sorts each
      * part by itself, and from the eleventh key on it may then skip keys or repeat them.
      */
-    private void sorted(RangeRequest request, Caller caller, Output output)
+    private void streamSorted(RangeRequest request, Caller caller, Output output)
             throws RefusedException, InterruptedException {
         while (output.awaitRoom()) {
-            inTurnOnPool(output.sender, () -> sendSorted(request, caller, output));
+            runInTurnOnPool(output.sender, () -> sendSorted(request, caller, output));
             if (!output.lacksMemory()) {
                 return;
             }
@@ -228,26 +230,26 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         try (ReadView view = store.read()) {
             long keys = Math.min(limit, SORTED_KEYS_MAX - 1) + 1;
             RangeResult first =
-                    part(
+                    readPart(
                             unsorted,
                             request.getKey(),
                             keys,
                             request.getRevision(),
-                            targetBytes,
+                            targetBytesMax,
                             view);
             if (first.more() && first.size() <= limit) {
                 throw RefusedException.of(EtcdError.RANGE_STREAM_SORT_UNSUPPORTED);
             }
-            var _ = output.trySend(whole(request, caller, view));
+            var _ = output.trySend(readWhole(request, caller, view));
         }
     }
 
     /** Reads the whole range, and returns it as the only message of the stream. */
-    private EncodedResponse whole(RangeRequest request, Caller caller, ReadView view)
+    private EncodedResponse readWhole(RangeRequest request, Caller caller, ReadView view)
             throws RefusedException {
         RangeResult result = view.range(RangeQueries.of(request));
         auth.checkUnchanged(caller);
-        return chunk(result.revision(), RangeBody.of(result));
+        return messageWithHeader(result.revision(), RangeBody.of(result));
     }
 
     private interface Work {
@@ -255,15 +257,15 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /**
-     * Waits for the scheduler's turn, and runs the work on the read pool. It takes no list turn:
-     * the pool limits this work, and a list turn that is held in the pool's queue would delay all
-     * other lists.
+     * Waits for the scheduler's turn, and runs the work on the read pool. This takes no list turn,
+     * because the pool already limits the work. Holding a list turn while the work waits in the
+     * pool's queue would delay all other lists.
      */
-    private void inTurnOnPool(StreamSender sender, Work work)
+    private void runInTurnOnPool(StreamSender sender, Work work)
             throws RefusedException, InterruptedException {
-        Runnable endTurn = scheduler.awaitPiece(sender.call(), targetBytes);
+        Runnable endTurn = scheduler.awaitTurnForPiece(sender.call(), targetBytesMax);
         try {
-            onPool(work);
+            runOnPool(work);
         } finally {
             endTurn.run();
         }
@@ -273,30 +275,31 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
      * Waits for the scheduler's turn and for one of the turns that limit concurrent lists, and runs
      * the work on this thread.
      */
-    private void inListTurn(StreamSender sender, Work work)
+    private void runInListTurn(StreamSender sender, Work work)
             throws RefusedException, InterruptedException {
         Runnable endTurn =
-                PacedRange.withListTurn(scheduler.awaitPiece(sender.call(), targetBytes), turns);
+                PacedRange.acquireListTurn(
+                        scheduler.awaitTurnForPiece(sender.call(), targetBytesMax), listTurns);
         try {
             work.run();
         } finally {
-            turns.release();
+            listTurns.release();
             endTurn.run();
         }
     }
 
     /**
      * Runs work that may count keys on the read pool, and waits for it. At an old revision,
-     * counting visits all keys. That must not happen on a virtual thread, because nothing preempts
-     * those and all stores share their carriers.
+     * counting visits all keys. That must not happen on a virtual thread: nothing preempts it, and
+     * all stores share the same carrier threads.
      */
-    private void onPool(Work work) throws RefusedException, InterruptedException {
+    private void runOnPool(Work work) throws RefusedException, InterruptedException {
         FutureTask<Boolean> task =
                 new FutureTask<>(() -> {
                     work.run();
                     return true;
                 });
-        reads.execute(task);
+        readPool.execute(task);
         try {
             task.get();
         } catch (CancellationException _) {
@@ -336,45 +339,45 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
     }
 
-    private void count(RangeRequest request, Caller caller, StreamSender sender)
+    private void sendCount(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         if (!sender.awaitRoom()) {
             return;
         }
-        inTurnOnPool(
+        runInTurnOnPool(
                 sender,
                 () -> {
                     try (ReadView view = store.read()) {
-                        sender.sendAtOnce(whole(request, caller, view));
+                        sender.sendAtOnce(readWhole(request, caller, view));
                     }
                 });
     }
 
     /** Sends a range in key order, part by part. */
-    private void chunks(RangeRequest request, Caller caller, Output output)
+    private void streamInKeyOrder(RangeRequest request, Caller caller, Output output)
             throws RefusedException, InterruptedException {
-        Start start = start(request);
-        try (var _ = start.held()) {
-            Parts parts = new Parts(request, caller, output, start);
-            while (!parts.isComplete && output.awaitRoom()) {
-                if (parts.mayReachLimit()) {
-                    inTurnOnPool(output.sender, parts::sendNext);
+        Revisions revisions = holdRevision(request);
+        try (var _ = revisions.held()) {
+            Cursor cursor = new Cursor(request, caller, output, revisions);
+            while (!cursor.isComplete && output.awaitRoom()) {
+                if (cursor.mayReachLimit()) {
+                    runInTurnOnPool(output.sender, cursor::sendNext);
                 } else {
-                    inListTurn(output.sender, parts::sendNext);
+                    runInListTurn(output.sender, cursor::sendNext);
                 }
             }
         }
     }
 
     /**
-     * The values that all parts share.
+     * The revisions that all parts share.
      *
      * @param held the revision being read
      * @param current the store's revision, for the header
      */
-    private record Start(HeldRevision held, long current) {}
+    private record Revisions(HeldRevision held, long current) {}
 
-    private Start start(RangeRequest request) {
+    private Revisions holdRevision(RangeRequest request) {
         while (true) {
             try (ReadView view = store.read()) {
                 long current = view.revision();
@@ -385,7 +388,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                                 RangeQueries.of(request, request.getKey(), /* limit= */ 1, wanted));
                 HeldRevision held = store.hold(wanted);
                 if (held != null) {
-                    return new Start(held, current);
+                    return new Revisions(held, current);
                 }
                 // It was compacted just now.
             }
@@ -393,32 +396,32 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /** How far a stream has come. One thread at a time. */
-    private final class Parts {
+    private final class Cursor {
         private final RangeRequest request;
         private final Caller caller;
         private final Output output;
-        private final Start start;
+        private final Revisions revisions;
 
         /** Where the next part begins. */
         private ByteString key;
 
         /** How many more keys the request's limit allows. */
-        private long left;
+        private long keysLeft;
 
         /** How many keys to read for the next part. */
-        private long keys = FIRST_CHUNK_KEYS;
+        private long nextPartKeys = FIRST_PART_KEYS;
 
-        private long delivered;
-        private int target;
+        private long keysSent;
+        private int targetBytes;
         boolean isComplete;
 
-        Parts(RangeRequest request, Caller caller, Output output, Start start) {
+        Cursor(RangeRequest request, Caller caller, Output output, Revisions revisions) {
             this.request = request;
             this.caller = caller;
             this.output = output;
-            this.start = start;
+            this.revisions = revisions;
             this.key = request.getKey();
-            this.left = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
+            this.keysLeft = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         }
 
         /**
@@ -426,69 +429,83 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
          * after it.
          */
         boolean mayReachLimit() {
-            return keys >= left;
+            return nextPartKeys >= keysLeft;
         }
 
         void sendNext() throws RefusedException {
-            long heldRevision = start.held().revision();
+            long heldRevision = revisions.held().revision();
             if (!output.lacksMemory()) {
                 // Keep the old target after a wait for memory, because that memory was reserved for
                 // it.
-                target = targetFor();
+                targetBytes = nextTargetBytes();
             }
-            try (ReadView view = start.held().read()) {
+            try (ReadView view = revisions.held().read()) {
                 RangeResult result =
-                        part(request, key, Math.min(keys, left), heldRevision, target, view);
+                        readPart(
+                                request,
+                                key,
+                                Math.min(nextPartKeys, keysLeft),
+                                heldRevision,
+                                targetBytes,
+                                view);
                 auth.checkUnchanged(caller);
                 int size = result.size();
-                if (!result.more() || left == size) {
-                    long count = delivered + rest(request, key, heldRevision, view, result);
+                if (!result.more() || keysLeft == size) {
+                    long count =
+                            keysSent + countRemaining(request, key, heldRevision, view, result);
                     isComplete =
-                            trySend(chunk(start.current(), RangeBody.last(result, count)), size);
+                            trySend(
+                                    messageWithHeader(
+                                            revisions.current(), RangeBody.lastPart(result, count)),
+                                    size);
                     return;
                 }
-                RangeBody body = RangeBody.pairs(result);
-                if (!trySend(EncodedResponse.withoutHeader(wrapped(body)), size)) {
+                RangeBody body = RangeBody.pairsOnly(result);
+                if (!trySend(EncodedResponse.withoutHeader(bodyWithoutHeader(body)), size)) {
                     return;
                 }
-                left -= size;
-                delivered += size;
+                keysLeft -= size;
+                keysSent += size;
                 key = UnsafeByteOperations.unsafeWrap(result.key(size - 1)).concat(KeyBytes.ZERO);
                 // Double the number of keys while parts have less than half of the target size.
-                keys = body.size() < target / 2 ? 2L * size : size;
+                nextPartKeys = body.size() < targetBytes / 2 ? 2L * size : size;
             }
         }
 
         private boolean trySend(EncodedResponse part, int pairs) {
             boolean isSent = output.trySend(part);
-            if (!isSent && pairs > 1 && output.settlesForLess()) {
-                keys = pairs / 2;
+            // Rather than wait for more memory, try again with half as many keys.
+            if (!isSent && pairs > 1 && output.tryCancelMemoryWait()) {
+                nextPartKeys = pairs / 2;
             }
             return isSent;
         }
     }
 
     /**
-     * Reads the pairs of the next part: {@code keys} of them, or fewer if they are much larger than
-     * those before them.
+     * Reads up to {@code keysMax} pairs for the next part. Reads fewer if they would exceed twice
+     * the target size.
      */
-    private static RangeResult part(
+    private static RangeResult readPart(
             RangeRequest request,
-            ByteString key,
-            long keys,
+            ByteString startKey,
+            long keysMax,
             long heldRevision,
-            int target,
+            int targetBytes,
             ReadView view) {
         RangeResult result =
-                view.pieceWithin(RangeQueries.of(request, key, keys, heldRevision), 2L * target);
-        while (result.size() > 1 && RangeBody.pairs(result).bytes() > 2L * target) {
-            result = view.piece(RangeQueries.of(request, key, result.size() / 2, heldRevision));
+                view.pieceWithin(
+                        RangeQueries.of(request, startKey, keysMax, heldRevision),
+                        2L * targetBytes);
+        while (result.size() > 1 && RangeBody.pairsOnly(result).bytes() > 2L * targetBytes) {
+            result =
+                    view.piece(RangeQueries.of(request, startKey, result.size() / 2, heldRevision));
         }
         return result;
     }
 
     /** The number of keys from {@code key} on, where the last part begins. */
-    private static long rest(
+    private static long countRemaining(
             RangeRequest request,
             ByteString key,
             long heldRevision,
@@ -506,18 +523,19 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /**
-     * The size to aim at for the next part. Parts are as long as etcd's only while responses hold
-     * little memory, so that many paused clients fit into the rest.
+     * The size to aim at for the next part. If responses already hold much of the memory budget,
+     * parts are shorter than etcd's. The remaining budget then suffices for many clients that have
+     * stopped reading.
      */
-    private int targetFor() {
-        long wanted = memory.chargedBytes(Use.READS) + 2L * targetBytes;
+    private int nextTargetBytes() {
+        long wanted = memory.chargedBytes(Use.READS) + 2L * targetBytesMax;
         boolean hasRoom =
-                !memory.isBounded() || wanted <= memory.largestBytes() / LONG_PARTS_BUDGET_PARTS;
-        return hasRoom ? targetBytes : Math.min(targetBytes, SHORT_TARGET_BYTES);
+                !memory.isBounded() || wanted <= memory.callBytesMax() / FULL_SIZE_BUDGET_DIVISOR;
+        return hasRoom ? targetBytesMax : Math.min(targetBytesMax, SHORT_TARGET_BYTES);
     }
 
     /** Builds a message of the stream whose range response has a header. */
-    private EncodedResponse chunk(long revision, ResponseBody body) {
+    private EncodedResponse messageWithHeader(long revision, ResponseBody body) {
         EncodedResponse range =
                 EncodedResponse.of(
                         member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
@@ -532,7 +550,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /** Builds the body of a message of the stream whose range response has no header. */
-    private static ResponseBody wrapped(ResponseBody body) {
+    private static ResponseBody bodyWithoutHeader(ResponseBody body) {
         return new Nested(body.size()) {
             @Override
             void writeNested(CodedOutputStream out, @Nullable WritableByteChannel direct)

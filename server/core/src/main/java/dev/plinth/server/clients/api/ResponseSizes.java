@@ -19,44 +19,47 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Estimates how much memory a response will need, before creating it. The estimate itself holds no
- * more than {@value #AT_ONCE_KEYS} keys at a time. A <em>pair</em> is a key with its value, and a
- * range <em>holds</em> the keys that it has in memory at the same time. Any thread.
+ * Estimates how much memory a response will need, before it is created. A <em>pair</em> is a key
+ * with its value. A range <em>holds</em> the keys that it has in memory at the same time;
+ * estimating holds no more than {@value #KEYS_AT_ONCE_MAX}. Any thread.
  */
 final class ResponseSizes {
     /** A range that may hold more keys than this is measured in pieces before it is read. */
-    static final int AT_ONCE_KEYS = 16_384;
+    static final int KEYS_AT_ONCE_MAX = 16_384;
 
     /** Memory per key that a range has found, in arrays that grow. */
-    private static final int FOUND_BYTES = 72;
+    private static final int RESULT_BYTES_PER_KEY = 72;
 
     /** Further memory per key if a range is sorted by something other than the key. */
-    private static final int SORTED_BYTES = 36;
+    private static final int SORT_BYTES_PER_KEY = 36;
 
     /**
-     * The objects of a pair that is copied without its value, as for {@code keys_only}. Its bytes
-     * are counted separately.
+     * The object overhead of a pair that is copied without its value, as for {@code keys_only}. The
+     * copied bytes are counted separately.
      */
-    private static final int COPY_BYTES = 48;
+    private static final int COPY_OVERHEAD_BYTES = 48;
 
     /** The assumed size of such a copy until the keys are measured. */
     private static final int USUAL_COPIED_BYTES = 64;
 
     /**
-     * What a deletion needs per key, beside the key's bytes. Only a quarter is on the heap. The
-     * rest is for its native memory, which counts in a container too.
+     * What a deletion needs per key, besides the key's bytes. Only a quarter is on the heap. The
+     * rest is native memory, which also counts toward a container's limit.
      */
-    private static final int DELETED_BYTES = 256;
+    private static final int DELETION_BYTES_PER_KEY = 256;
 
-    /** The objects of a watch event. It has its key three times: plain, encoded and as sent. */
+    /**
+     * The object overhead of a watch event. Besides that, it holds its key three times: plain,
+     * encoded and as sent.
+     */
     private static final int EVENT_BYTES = 80;
 
     /** How many of a deletion's first keys are read as a sample. */
     private static final int SAMPLED_KEYS = 64;
 
     /**
-     * If a range can hold at most this many keys, the estimate assumes that it does, because
-     * counting them would cost more.
+     * If a range's upper bound is at most this many keys, the estimate uses that bound, because
+     * counting the keys is not worth its cost.
      */
     private static final int UNCOUNTED_KEYS_MAX = 600;
 
@@ -70,7 +73,7 @@ final class ResponseSizes {
 
     /**
      * @param isWatched whether a key has a watcher
-     * @param budgetBytes a write that needs more is refused, so it is not measured to its end
+     * @param budgetBytes measuring stops above this size, because such a write is refused anyway
      * @param prepaidBytes a put with {@code ignore_value} writes the stored value again. This much
      *     of each such value is left out of the estimate, because the caller charges it
      */
@@ -85,46 +88,53 @@ final class ResponseSizes {
         long keysMax = query.heldKeysMax();
         // Count only if the upper bound is large. At an older revision, counting visits all keys,
         // so the threshold is higher there.
-        if (keysMax <= (query.revision() > 0 ? AT_ONCE_KEYS : UNCOUNTED_KEYS_MAX)) {
+        if (keysMax <= (query.revision() > 0 ? KEYS_AT_ONCE_MAX : UNCOUNTED_KEYS_MAX)) {
             return keysMax;
         }
-        return Math.min(keysMax, count(query, view));
+        return Math.min(keysMax, countKeys(query, view));
     }
 
     /** Number of keys in the interval of a range. */
-    static long count(RangeQuery query, ReadView view) {
+    static long countKeys(RangeQuery query, ReadView view) {
         return view.range(RangeQuery.count(query.key(), query.end(), query.revision())).count();
     }
 
     /**
      * Memory that a range needs to find so many keys, without the stored pairs.
      *
-     * @param copiedBytes see {@link RangeSize#copiedBytes}; 0 to assume keys of the usual length
+     * @param copiedBytes the size of the copies that {@code keys_only} makes ({@link
+     *     RangeSize#copiedBytes}); 0 to assume keys of the usual length
      */
-    static long found(RangeQuery query, long keys, long copiedBytes) {
-        long bytes = keys * (FOUND_BYTES + (query.target() == SortTarget.KEY ? 0 : SORTED_BYTES));
+    static long resultBytes(RangeQuery query, long keys, long copiedBytes) {
+        long bytes =
+                keys
+                        * (RESULT_BYTES_PER_KEY
+                                + (query.target() == SortTarget.KEY ? 0 : SORT_BYTES_PER_KEY));
         return query.keys() == RangeQuery.KeysOnly.NO
                 ? bytes
-                : bytes + keys * COPY_BYTES + Math.max(keys * USUAL_COPIED_BYTES, copiedBytes);
+                : bytes
+                        + keys * COPY_OVERHEAD_BYTES
+                        + Math.max(keys * USUAL_COPIED_BYTES, copiedBytes);
     }
 
-    /** How much a range may copy once it has the memory that {@link #found} asks for. */
-    static long copiedMax(long keys, long copiedBytes) {
+    /** How much a range may copy once it has the memory that {@link #resultBytes} asks for. */
+    static long copiedBytesMax(long keys, long copiedBytes) {
         return Math.max(keys * USUAL_COPIED_BYTES, copiedBytes) + RangeSize.UNCHARGED_COPIED_BYTES;
     }
 
     /** Memory for the pairs of a transaction that only reads, whichever branch it takes. */
-    static long readBytes(TxnRequest request, ReadView view, CancellationCheck cancellation) {
+    static long readOnlyResponseBytes(
+            TxnRequest request, ReadView view, CancellationCheck cancellation) {
         return Math.max(
-                readBytes(request.getSuccessList(), view, cancellation),
-                readBytes(request.getFailureList(), view, cancellation));
+                readOnlyResponseBytes(request.getSuccessList(), view, cancellation),
+                readOnlyResponseBytes(request.getFailureList(), view, cancellation));
     }
 
-    private static long readBytes(
+    private static long readOnlyResponseBytes(
             List<RequestOp> ranges, ReadView view, CancellationCheck cancellation) {
         long bytes = 0;
         for (RequestOp op : ranges) {
-            cancellation.pass();
+            cancellation.throwIfCancelled();
             bytes += responseBytes(RangeQueries.of(op.getRequestRange()), view);
         }
         return bytes;
@@ -148,13 +158,14 @@ final class ResponseSizes {
             CancellationCheck cancellation) {
         long bytes = 0;
         for (RequestOp op : branch) {
-            cancellation.pass();
+            cancellation.throwIfCancelled();
             bytes +=
                     switch (op.getRequestCase()) {
                         case REQUEST_RANGE -> responseBytes(op.getRequestRange(), puts, view);
                         case REQUEST_PUT -> responseBytes(op.getRequestPut(), view);
-                        // A deletion can also return a pair that this transaction has put. It does
-                        // so only once, which takes no more than the request did.
+                        // A deletion can also return a pair that this transaction has put. That is
+                        // left out: each pair is deleted only once, so it takes no more memory than
+                        // its put did in the request.
                         case REQUEST_DELETE_RANGE ->
                                 responseBytes(op.getRequestDeleteRange(), view);
                         case REQUEST_TXN ->
@@ -204,7 +215,7 @@ final class ResponseSizes {
 
     long responseBytes(DeleteRangeRequest request, ReadView view) {
         byte[] end = RangeQueries.end(request.getRangeEnd());
-        long bytes = end == null ? 0 : deletion(request, view);
+        long bytes = end == null ? 0 : deletionBytes(request, view);
         if (request.getPrevKv() && bytes <= budgetBytes) {
             bytes +=
                     responseBytes(
@@ -222,38 +233,41 @@ final class ResponseSizes {
      * Memory for deleting a range of keys, including their watch events. All keys count as watched
      * if the last key of a small sample is watched.
      */
-    private long deletion(DeleteRangeRequest request, ReadView view) {
+    private long deletionBytes(DeleteRangeRequest request, ReadView view) {
         RangeRequest keys =
                 RangeRequest.newBuilder()
                         .setKey(request.getKey())
                         .setRangeEnd(request.getRangeEnd())
                         .setKeysOnly(true)
                         .build();
-        RangeQuery first = RangeQueries.of(keys, keys.getKey(), SAMPLED_KEYS, /* revision= */ 0);
-        RangeResult sample = view.pieceWithin(first, RangeSize.PIECE_COPIED_BYTES);
+        RangeQuery sampleQuery =
+                RangeQueries.of(keys, keys.getKey(), SAMPLED_KEYS, /* revision= */ 0);
+        RangeResult sample = view.pieceWithin(sampleQuery, RangeSize.PIECE_COPIED_BYTES);
         if (sample.size() == 0) {
             return 0;
         }
         boolean hasEvents = isWatched.test(sample.key(sample.size() - 1));
         // The deletion has each key once, and its event three times more.
         int keyCopies = hasEvents ? 4 : 1;
-        long count = sample.more() ? count(first, view) : sample.size();
-        long fixedBytes = count * (DELETED_BYTES + (hasEvents ? EVENT_BYTES : 0));
-        RangeSize all =
-                sample.more() ? new RangeSize(RangeQueries.of(keys)) : RangeSize.of(first, sample);
-        boolean goesOn = sample.more();
-        while (goesOn && fixedBytes + keyCopies * all.bytes() <= budgetBytes) {
-            goesOn = all.addPiece(view);
+        long count = sample.more() ? countKeys(sampleQuery, view) : sample.size();
+        long fixedBytes = count * (DELETION_BYTES_PER_KEY + (hasEvents ? EVENT_BYTES : 0));
+        RangeSize rangeSize =
+                sample.more()
+                        ? new RangeSize(RangeQueries.of(keys))
+                        : RangeSize.of(sampleQuery, sample);
+        boolean hasMore = sample.more();
+        while (hasMore && fixedBytes + keyCopies * rangeSize.bytes() <= budgetBytes) {
+            hasMore = rangeSize.addPiece(view);
         }
-        return fixedBytes + keyCopies * all.bytes();
+        return fixedBytes + keyCopies * rangeSize.bytes();
     }
 
     private static RangeSize measure(RangeQuery query, ReadView view) {
-        RangeSize all = new RangeSize(query);
-        while (all.addPiece(view)) {
+        RangeSize rangeSize = new RangeSize(query);
+        while (rangeSize.addPiece(view)) {
             // Each piece adds to the size.
         }
-        return all;
+        return rangeSize;
     }
 
     /** Memory for a range whose pairs are decoded into a response. */
@@ -264,20 +278,27 @@ final class ResponseSizes {
         try {
             long keysMax = query.heldKeysMax();
             RangeResult result =
-                    keysMax <= AT_ONCE_KEYS
-                            ? view.rangeWithin(query, copiedMax(keysMax, /* copiedBytes= */ 0))
+                    keysMax <= KEYS_AT_ONCE_MAX
+                            ? view.rangeWithin(query, copiedBytesMax(keysMax, /* copiedBytes= */ 0))
                             : null;
             if (result != null) {
-                return found(query, Math.min(keysMax, result.count()), /* copiedBytes= */ 0)
+                return resultBytes(query, Math.min(keysMax, result.count()), /* copiedBytes= */ 0)
                         + RangeSize.of(query, result).decodedBytes();
             }
-            RangeSize all = measure(query, view);
-            long pairs = query.limit() > 0 ? Math.min(query.limit(), all.pairs()) : all.pairs();
-            long bytes = pairs < all.pairs() ? pairs * all.largestPairBytes() : all.bytes();
-            long keys = Math.min(keysMax, all.pairs());
-            return found(query, keys, all.copiedBytes(keys))
-                    + Math.min(bytes, all.bytes())
-                    + pairs * RangeSize.DECODED_BYTES;
+            // The range may be too large to read at once, so measure it in pieces.
+            RangeSize rangeSize = measure(query, view);
+            long pairs =
+                    query.limit() > 0
+                            ? Math.min(query.limit(), rangeSize.pairs())
+                            : rangeSize.pairs();
+            long bytes =
+                    pairs < rangeSize.pairs()
+                            ? pairs * rangeSize.largestPairBytes()
+                            : rangeSize.bytes();
+            long keys = Math.min(keysMax, rangeSize.pairs());
+            return resultBytes(query, keys, rangeSize.copiedBytes(keys))
+                    + Math.min(bytes, rangeSize.bytes())
+                    + pairs * RangeSize.DECODED_PAIR_OVERHEAD_BYTES;
         } catch (MvccException _) {
             // The revision does not exist. That is an error only if the range is carried out.
             return 0;
@@ -288,26 +309,26 @@ final class ResponseSizes {
      * Whether a transaction compares, reads or deletes intervals, so that its estimate and its
      * checks may take a while.
      */
-    static boolean isLong(TxnRequest request) {
+    static boolean hasKeyRanges(TxnRequest request) {
         for (int i = 0; i < request.getCompareCount(); i++) {
             if (!request.getCompare(i).getRangeEnd().isEmpty()) {
                 return true;
             }
         }
-        return isLong(request.getSuccessList()) || isLong(request.getFailureList());
+        return hasKeyRanges(request.getSuccessList()) || hasKeyRanges(request.getFailureList());
     }
 
-    private static boolean isLong(List<RequestOp> branch) {
+    private static boolean hasKeyRanges(List<RequestOp> branch) {
         for (RequestOp op : branch) {
-            boolean isLong =
+            boolean hasKeyRange =
                     switch (op.getRequestCase()) {
                         case REQUEST_RANGE -> !op.getRequestRange().getRangeEnd().isEmpty();
                         case REQUEST_DELETE_RANGE ->
                                 !op.getRequestDeleteRange().getRangeEnd().isEmpty();
-                        case REQUEST_TXN -> isLong(op.getRequestTxn());
+                        case REQUEST_TXN -> hasKeyRanges(op.getRequestTxn());
                         case REQUEST_PUT, REQUEST_NOT_SET -> false;
                     };
-            if (isLong) {
+            if (hasKeyRange) {
                 return true;
             }
         }

@@ -20,7 +20,7 @@ import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.concurrency.ConcurrencyServices;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.RequestDecoder;
-import dev.plinth.server.clients.fair.RequestKeys;
+import dev.plinth.server.clients.fair.RateLimitMatcher;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.observability.Counter;
@@ -41,7 +41,8 @@ import java.util.function.Function;
 
 /**
  * Creates the gRPC services of one store, and binds each of their methods to a handler and to the
- * threads that run it.
+ * threads that run it. It also starts the services' periodic checks of the member's health and its
+ * leader.
  */
 public final class Services {
     private final ServiceContext context;
@@ -59,9 +60,9 @@ public final class Services {
     private final LeaderMonitor leaderMonitor;
 
     /** The methods bound so far. {@link #methods} adds those for health, locks and elections. */
-    private final List<ServedMethod> own = new ArrayList<>();
+    private final List<ServedMethod> boundMethods = new ArrayList<>();
 
-    private final ServingState serving;
+    private final HealthService serving;
 
     /**
      * Creates the services, and starts monitoring streams that require a leader.
@@ -75,8 +76,10 @@ public final class Services {
     }
 
     /**
-     * Creates the services of a member whose extensions serve these {@link InsightCalls}. The
-     * caller must call {@link #startTimers}.
+     * Creates the services. The caller must call {@link #startTimers}.
+     *
+     * @param insightCalls the extensions' handlers for {@link InsightCalls}, the diagnostic methods
+     *     behind commands such as {@code plinth ctl top}
      */
     public Services(
             ServiceContext context,
@@ -114,7 +117,7 @@ public final class Services {
         this.admission = new Admission(context, guard, space, callers, proposer, kv);
         this.lease = new LeaseService(context, proposer, space, callers);
         this.cluster = new ClusterService(context.state(), context.cluster().members(), callers);
-        this.serving = new ServingState(stopsOnDefrag);
+        this.serving = new HealthService(stopsOnDefrag);
         this.maintenance = new MaintenanceService(context, proposer, callers, serving);
         this.auth = new AuthService(context.state(), context.passwords(), proposer, callers);
         this.insightCalls = insightCalls;
@@ -126,8 +129,8 @@ public final class Services {
                         context.measurements().observers(),
                         context.memory(),
                         context.scheduler());
-        bindKeys();
-        bindCluster();
+        bindKvWatchAndLease();
+        bindClusterAndMaintenance();
         bindAuth();
     }
 
@@ -136,13 +139,14 @@ public final class Services {
      * #methods}.
      */
     public void addStream(
-            MethodDescriptor<StringValue, ?> method, ServerStreamHandler.Method<StringValue> run) {
-        serverStream(
+            MethodDescriptor<StringValue, ?> method,
+            ServerStreamHandler.Method<StringValue> handler) {
+        bindServerStream(
                 method,
                 /* allowedOnLearner= */ true,
                 (request, caller, sender) -> {
                     context.state().auth().checkAdmin(caller);
-                    run.run(request, caller, sender);
+                    handler.run(request, caller, sender);
                 });
     }
 
@@ -154,9 +158,9 @@ public final class Services {
      */
     public Runnable startTimers() {
         ScheduledExecutorService timer = context.threads().timer();
-        Runnable look = () -> serving.look(context.state().member());
-        look.run();
-        Future<?> health = timer.scheduleWithFixedDelay(look, 1, 1, TimeUnit.SECONDS);
+        Runnable checkDamage = () -> serving.checkDamage(context.state().member());
+        checkDamage.run();
+        Future<?> health = timer.scheduleWithFixedDelay(checkDamage, 1, 1, TimeUnit.SECONDS);
         Future<?> leader = leaderMonitor.start(timer, context.limits().electionTimeoutNanos());
         return () -> {
             health.cancel(false);
@@ -173,22 +177,22 @@ public final class Services {
         Log log = context.measurements().log();
         LocalServices local =
                 new LocalServices(
-                        new MethodTable(own, tracing, context.limits().messageBytesMax()),
+                        new MethodTable(boundMethods, tracing, context.limits().messageBytesMax()),
                         context.threads().timer());
-        List<ServedMethod> all = new ArrayList<>(own);
+        List<ServedMethod> all = new ArrayList<>(boundMethods);
         all.addAll(serving.methods(context.memory(), log));
-        CallQuota quota = context.state().policy().calls();
+        CallQuota quota = context.state().policy().callQuota();
         for (ServedMethod method :
                 new ConcurrencyServices(
                                 local, context.threads().background(), context.memory(), quota, log)
                         .methods()) {
-            all.add(new ServedMethod(method.descriptor(), guard.before(method.handler())));
+            all.add(new ServedMethod(method.descriptor(), guard.wrap(method.handler())));
         }
         // A keyspace's policy limits its open calls, so each call is charged to that quota.
         if (quota.isBounded()) {
             all.replaceAll(method ->
-                    OpenCallCharge.around(
-                            method, quota, RequestKeys.exemptOf(method.descriptor())));
+                    OpenCallCharge.wrap(
+                            method, quota, RateLimitMatcher.exemptRequestsOf(method.descriptor())));
         }
         return all;
     }
@@ -197,51 +201,51 @@ public final class Services {
      * Binds the methods for keys, watches and leases. Ranges, writes, watches and renewals start on
      * the event loop, and move their long work to other threads by themselves.
      */
-    private void bindKeys() {
-        keys(KVGrpc.getRangeMethod(), KvCall.Kind.RANGE);
-        keys(KVGrpc.getPutMethod(), KvCall.Kind.PUT);
-        keys(KVGrpc.getDeleteRangeMethod(), KvCall.Kind.DELETE);
-        keys(KVGrpc.getTxnMethod(), KvCall.Kind.TXN);
-        serverStream(
+    private void bindKvWatchAndLease() {
+        bindKv(KVGrpc.getRangeMethod(), KvCall.Kind.RANGE);
+        bindKv(KVGrpc.getPutMethod(), KvCall.Kind.PUT);
+        bindKv(KVGrpc.getDeleteRangeMethod(), KvCall.Kind.DELETE);
+        bindKv(KVGrpc.getTxnMethod(), KvCall.Kind.TXN);
+        bindServerStream(
                 KVGrpc.getRangeStreamMethod(),
                 /* allowedOnLearner= */ false,
                 new RangeStream(context));
-        unary(KVGrpc.getCompactMethod(), kv::compact);
+        bindUnary(KVGrpc.getCompactMethod(), kv::compact);
         add(
                 WatchGrpc.getWatchMethod(),
-                guard.before(new WatchHandler(context, leaderMonitor, callers)));
+                guard.wrap(new WatchHandler(context, leaderMonitor, callers)));
         add(
                 LeaseGrpc.getLeaseKeepAliveMethod(),
-                guard.before(new LeaseKeepAliveStream(context, leaderMonitor, callers)));
-        unary(LeaseGrpc.getLeaseGrantMethod(), lease::grant);
-        unary(LeaseGrpc.getLeaseRevokeMethod(), lease::revoke);
-        unary(LeaseGrpc.getLeaseTimeToLiveMethod(), lease::timeToLive);
-        unary(LeaseGrpc.getLeaseLeasesMethod(), lease::leases);
+                guard.wrap(new LeaseKeepAliveStream(context, leaderMonitor, callers)));
+        bindUnary(LeaseGrpc.getLeaseGrantMethod(), lease::grant);
+        bindUnary(LeaseGrpc.getLeaseRevokeMethod(), lease::revoke);
+        bindUnary(LeaseGrpc.getLeaseTimeToLiveMethod(), lease::timeToLive);
+        bindUnary(LeaseGrpc.getLeaseLeasesMethod(), lease::leases);
     }
 
-    private void bindCluster() {
-        unary(ClusterGrpc.getMemberListMethod(), cluster::memberList);
-        unary(ClusterGrpc.getMemberAddMethod(), cluster::memberAdd);
-        unary(ClusterGrpc.getMemberRemoveMethod(), cluster::memberRemove);
-        unary(ClusterGrpc.getMemberUpdateMethod(), cluster::memberUpdate);
-        unary(ClusterGrpc.getMemberPromoteMethod(), cluster::memberPromote);
-        unary(MaintenanceGrpc.getAlarmMethod(), maintenance::alarm);
-        alsoOnLearner(MaintenanceGrpc.getStatusMethod(), maintenance::status);
-        computing(MaintenanceGrpc.getDefragmentMethod(), maintenance::defragment);
-        computing(MaintenanceGrpc.getHashMethod(), maintenance::hash);
-        computing(MaintenanceGrpc.getHashKVMethod(), maintenance::hashKv);
-        unary(MaintenanceGrpc.getMoveLeaderMethod(), maintenance::moveLeader);
-        unary(MaintenanceGrpc.getDowngradeMethod(), maintenance::downgrade);
-        serverStream(
+    private void bindClusterAndMaintenance() {
+        bindUnary(ClusterGrpc.getMemberListMethod(), cluster::memberList);
+        bindUnary(ClusterGrpc.getMemberAddMethod(), cluster::memberAdd);
+        bindUnary(ClusterGrpc.getMemberRemoveMethod(), cluster::memberRemove);
+        bindUnary(ClusterGrpc.getMemberUpdateMethod(), cluster::memberUpdate);
+        bindUnary(ClusterGrpc.getMemberPromoteMethod(), cluster::memberPromote);
+        bindUnary(MaintenanceGrpc.getAlarmMethod(), maintenance::alarm);
+        bindAllowedOnLearner(MaintenanceGrpc.getStatusMethod(), maintenance::status);
+        bindLongComputation(MaintenanceGrpc.getDefragmentMethod(), maintenance::defragment);
+        bindLongComputation(MaintenanceGrpc.getHashMethod(), maintenance::hash);
+        bindLongComputation(MaintenanceGrpc.getHashKVMethod(), maintenance::hashKv);
+        bindUnary(MaintenanceGrpc.getMoveLeaderMethod(), maintenance::moveLeader);
+        bindUnary(MaintenanceGrpc.getDowngradeMethod(), maintenance::downgrade);
+        bindServerStream(
                 MaintenanceGrpc.getSnapshotMethod(),
                 /* allowedOnLearner= */ true,
                 new SnapshotStream(context));
         // These show keys and names, so only root may call them. They use the member's own state,
         // so they need no quorum.
-        insightCalls.forEach((method, handler) -> alsoOnLearner(method, forRoot(handler)));
+        insightCalls.forEach((method, handler) -> bindAllowedOnLearner(method, rootOnly(handler)));
     }
 
-    private <Q> UnaryHandler.Method<Q> forRoot(UnaryHandler.Method<Q> method) {
+    private <Q> UnaryHandler.Method<Q> rootOnly(UnaryHandler.Method<Q> method) {
         return (request, call) ->
                 callers.identify(
                         call,
@@ -252,87 +256,95 @@ public final class Services {
     }
 
     private void bindAuth() {
-        unary(AuthGrpc.getAuthenticateMethod(), auth::authenticate);
-        unary(AuthGrpc.getUserAddMethod(), auth::addUser);
-        unary(AuthGrpc.getUserChangePasswordMethod(), auth::changePassword);
-        unary(AuthGrpc.getRoleAddMethod(), auth::addRole);
-        unary(
+        bindUnary(AuthGrpc.getAuthenticateMethod(), auth::authenticate);
+        bindUnary(AuthGrpc.getUserAddMethod(), auth::addUser);
+        bindUnary(AuthGrpc.getUserChangePasswordMethod(), auth::changePassword);
+        bindUnary(AuthGrpc.getRoleAddMethod(), auth::addRole);
+        bindUnary(
                 AuthGrpc.getAuthEnableMethod(),
-                administration(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getAuthDisableMethod(),
-                administration(InternalRaftRequest.AUTH_DISABLE_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_DISABLE_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getAuthStatusMethod(),
-                administration(InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER));
-        unary(AuthGrpc.getUserGetMethod(), query(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER));
-        unary(AuthGrpc.getUserListMethod(), query(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER));
+        bindUnary(
+                AuthGrpc.getUserGetMethod(),
+                authQueryHandler(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER));
+        bindUnary(
+                AuthGrpc.getUserListMethod(),
+                authQueryHandler(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getUserDeleteMethod(),
-                administration(InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getUserGrantRoleMethod(),
-                administration(InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getUserRevokeRoleMethod(),
-                administration(InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER));
-        unary(AuthGrpc.getRoleGetMethod(), query(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER));
-        unary(AuthGrpc.getRoleListMethod(), query(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER));
+        bindUnary(
+                AuthGrpc.getRoleGetMethod(),
+                authQueryHandler(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER));
+        bindUnary(
+                AuthGrpc.getRoleListMethod(),
+                authQueryHandler(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getRoleDeleteMethod(),
-                administration(InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getRoleGrantPermissionMethod(),
-                administration(InternalRaftRequest.AUTH_ROLE_GRANT_PERMISSION_FIELD_NUMBER));
-        unary(
+                authChangeHandler(InternalRaftRequest.AUTH_ROLE_GRANT_PERMISSION_FIELD_NUMBER));
+        bindUnary(
                 AuthGrpc.getRoleRevokePermissionMethod(),
-                administration(InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER));
+                authChangeHandler(InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER));
     }
 
     /**
      * Returns the handler for a method of {@code Auth} whose request goes through the log
      * unchanged.
      */
-    private <T extends Message> UnaryHandler.Method<T> administration(int field) {
-        return (request, call) -> auth.administer(field, request, call);
+    private <T extends Message> UnaryHandler.Method<T> authChangeHandler(int field) {
+        return (request, call) -> auth.proposeChange(field, request, call);
     }
 
     /**
-     * Returns a handler like {@link #administration}, for a method that changes nothing and whose
-     * response may be large.
+     * Returns a handler like {@link #authChangeHandler}, for a method that changes nothing and
+     * whose response may be large.
      */
-    private <T extends Message> UnaryHandler.Method<T> query(int field) {
-        return (request, call) -> auth.query(field, request, call);
+    private <T extends Message> UnaryHandler.Method<T> authQueryHandler(int field) {
+        return (request, call) -> auth.proposeQuery(field, request, call);
     }
 
     private void add(MethodDescriptor<?, ?> method, Call.Handler handler) {
-        own.add(new ServedMethod(method, handler));
+        boundMethods.add(new ServedMethod(method, handler));
     }
 
-    private void keys(MethodDescriptor<?, ?> method, KvCall.Kind kind) {
+    private void bindKv(MethodDescriptor<?, ?> method, KvCall.Kind kind) {
         add(method, call -> new KvCall(call, shared, admission, kind).reader());
     }
 
-    private <Q extends Message> void unary(
+    private <Q extends Message> void bindUnary(
             MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-        unary(method, /* allowedOnLearner= */ false, context.threads().background(), start);
+        bindUnary(method, /* allowedOnLearner= */ false, context.threads().background(), start);
     }
 
-    private <Q extends Message> void alsoOnLearner(
+    private <Q extends Message> void bindAllowedOnLearner(
             MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-        unary(method, /* allowedOnLearner= */ true, context.threads().background(), start);
+        bindUnary(method, /* allowedOnLearner= */ true, context.threads().background(), start);
     }
 
     /**
      * Binds a method that reads or writes the whole database, and so runs on the threads for long
      * computations.
      */
-    private <Q extends Message> void computing(
+    private <Q extends Message> void bindLongComputation(
             MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-        unary(method, /* allowedOnLearner= */ false, context.threads().computations(), start);
+        bindUnary(method, /* allowedOnLearner= */ false, context.threads().computations(), start);
     }
 
-    private <Q extends Message> void unary(
+    private <Q extends Message> void bindUnary(
             MethodDescriptor<Q, ?> method,
             boolean allowedOnLearner,
             Executor executor,
@@ -348,7 +360,7 @@ public final class Services {
                         start));
     }
 
-    private <Q extends Message> void serverStream(
+    private <Q extends Message> void bindServerStream(
             MethodDescriptor<Q, ?> method,
             boolean allowedOnLearner,
             ServerStreamHandler.Method<Q> run) {

@@ -66,13 +66,13 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     private final Supplier<Backend> backend;
     private final AuthStore auth;
     private final Clock clock;
-    private final Histogram seconds;
+    private final Histogram durationHistogram;
     private final Log log;
     private final UnaryScheduler scheduler;
 
     /**
-     * The budget that pays for the stream's buffers; null if the store does not charge them, as the
-     * main store does not.
+     * The budget that pays for the stream's buffers; null for a store that does not charge them,
+     * such as the main store.
      */
     private final @Nullable MemoryBudget memory;
 
@@ -81,16 +81,16 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     }
 
     /**
-     * @param context the store whose database is sent
-     * @param called the store whose client has made the call, and pays for it
+     * @param sourceStore the store whose database is sent
+     * @param callerStore the store whose client has made the call, and pays for it
      */
-    private SnapshotStream(ServiceContext context, ServiceContext called) {
-        MemberState state = context.state();
-        Measurements measurements = context.measurements();
-        this.memory = called.state().policy().chargesBuffers() ? called.memory() : null;
-        this.scheduler = called.scheduler();
+    private SnapshotStream(ServiceContext sourceStore, ServiceContext callerStore) {
+        MemberState state = sourceStore.state();
+        Measurements measurements = sourceStore.measurements();
+        this.memory = callerStore.state().policy().chargesBuffers() ? callerStore.memory() : null;
+        this.scheduler = callerStore.scheduler();
         this.clock = measurements.clock();
-        this.seconds =
+        this.durationHistogram =
                 measurements
                         .metrics()
                         .histogram(
@@ -104,11 +104,12 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     }
 
     /**
-     * Sends a keyspace's snapshot to a client of the main store. One more blob follows, with the
-     * big-endian CRC-32C of all other blobs, which a short-lived JVM such as the command-line tool
-     * checks much faster than a SHA-256. The caller must have checked the user.
+     * Sends a keyspace's snapshot to a client of the main store. An extra blob at the end has the
+     * big-endian CRC-32C of all other blobs. A short-lived JVM, such as the command-line tool,
+     * checks that much faster than a SHA-256. The caller must have checked the user's permission.
      */
-    public static void sendOf(ServiceContext keyspace, ServiceContext main, StreamSender sender)
+    public static void sendKeyspaceSnapshot(
+            ServiceContext keyspace, ServiceContext main, StreamSender sender)
             throws RefusedException, InterruptedException {
         new SnapshotStream(keyspace, main).stream(sender, new CRC32C());
     }
@@ -130,9 +131,9 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
 
     private void stream(StreamSender sender, @Nullable Checksum crc)
             throws RefusedException, InterruptedException {
-        // Followers may have acknowledged entries that this leader has not applied yet. Wait
-        // briefly for them.
-        EarlyCommits.caughtUp(member).join();
+        // A follower can learn of a commit first, and may have acknowledged writes to its clients
+        // that this leader has not applied yet. Wait briefly for those writes.
+        EarlyCommits.catchUpBestEffort(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = clock.monotonicNanos();
         BackgroundThrottle throttle =
@@ -160,7 +161,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                     channel.digest.getDigestLength());
             channel.finish();
             long nanos = clock.monotonicNanos() - startNanos;
-            seconds.observeNanos(nanos);
+            durationHistogram.observeNanos(nanos);
             log.info(
                     "successfully sent database snapshot to client",
                     "total-bytes",
@@ -176,7 +177,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
         } catch (InterruptedIOException e) {
             throw new InterruptedException();
         } catch (IOException e) {
-            throw RefusedException.unmapped(String.valueOf(e.getMessage()));
+            throw RefusedException.withUnknownStatus(String.valueOf(e.getMessage()));
         }
     }
 
@@ -216,9 +217,9 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
         public int write(ByteBuffer source) throws IOException {
             int taken = source.remaining();
             while (source.hasRemaining()) {
-                int n = Math.min(source.remaining(), BLOB_BYTES - filled);
-                source.get(blob, filled, n);
-                filled += n;
+                int length = Math.min(source.remaining(), BLOB_BYTES - filled);
+                source.get(blob, filled, length);
+                filled += length;
                 if (filled == BLOB_BYTES) {
                     flush();
                 }
@@ -265,14 +266,16 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                     if (!sender.awaitRoom()) {
                         throw new ClosedChannelException();
                     }
-                    endTurn = scheduler.awaitPiece(sender.call(), BackgroundThrottle.BURST_BYTES);
+                    endTurn =
+                            scheduler.awaitTurnForPiece(
+                                    sender.call(), BackgroundThrottle.BURST_BYTES);
                     turnBytes = 0;
                 }
                 sender.sendAtOnce(EncodedResponse.withoutHeader(ResponseBody.of(response)));
                 turnBytes += bytes.size();
                 if (turnBytes >= BackgroundThrottle.BURST_BYTES) {
                     endTurnIfAny();
-                    throttle.sent(turnBytes);
+                    throttle.afterSending(turnBytes);
                 }
             } catch (InterruptedException e) {
                 throw new InterruptedIOException();

@@ -28,7 +28,7 @@ public final class SpaceCheck {
     private final Log log;
 
     /** Whether a proposed alarm has no result yet. */
-    private final AtomicBoolean isProposed = new AtomicBoolean();
+    private final AtomicBoolean isAlarmPending = new AtomicBoolean();
 
     /** Proposes alarms through the given member. */
     public SpaceCheck(BackendQuota quota, AlarmStore alarms, LocalMember member, Log log) {
@@ -54,13 +54,13 @@ public final class SpaceCheck {
      * can, and each proposal is written to the log of every member.
      */
     public void raiseAlarm() {
-        if (!isProposed.compareAndSet(false, true)) {
+        if (!isAlarmPending.compareAndSet(false, true)) {
             return;
         }
         // Check this only after setting the flag, because an earlier proposal may just have
         // activated the alarm.
         if (alarms.isActive(AlarmType.NOSPACE, member.memberId())) {
-            isProposed.set(false);
+            isAlarmPending.set(false);
             return;
         }
         log.warn(
@@ -71,10 +71,10 @@ public final class SpaceCheck {
                 ByteSizes.text(quota.limitBytes()),
                 "error",
                 "etcdserver: no space");
-        propose();
+        proposeAlarm();
     }
 
-    private void propose() {
+    private void proposeAlarm() {
         AlarmRequest alarm =
                 AlarmRequest.newBuilder()
                         .setAction(AlarmRequest.AlarmAction.ACTIVATE)
@@ -82,14 +82,14 @@ public final class SpaceCheck {
                         .setAlarm(AlarmType.NOSPACE)
                         .build();
         try {
-            proposer.write(
+            proposer.propose(
                     InternalRaftRequest.ALARM_FIELD_NUMBER,
                     alarm,
                     Caller.NOBODY,
                     new Proposer.Outcome() {
                         @Override
                         public void applied(ApplyResult result) {
-                            isProposed.set(false);
+                            isAlarmPending.set(false);
                             log.warn(
                                     "alarm raised: the database has reached its quota; compact,"
                                             + " defragment and disarm (plinth ctl compact, defrag,"
@@ -99,7 +99,7 @@ public final class SpaceCheck {
 
                         @Override
                         public void failed(RefusedException reason) {
-                            isProposed.set(false);
+                            isAlarmPending.set(false);
                             log.warn("alarm for lack of space not raised: " + reason.error());
                         }
                     });

@@ -47,13 +47,13 @@ import org.jspecify.annotations.Nullable;
  * Serves the gRPC call {@code Watch}. It is a stream in both directions: the client creates and
  * cancels watchers on it, and gets the events of all of them.
  *
- * <p>The call passes in one request at a time. The store's <em>watch hub</em> matches changes with
+ * <p>The stream handles one request at a time. The store's <em>watch hub</em> matches changes with
  * watchers. On its own threads, it passes their events to the stream's {@link WatchOutbox}, which
  * queues and sends them. A client that half-closes the call sends no more requests, but still gets
  * events.
  */
 final class WatchHandler implements Call.Handler {
-    private static final RequestDecoder<WatchRequest> REQUESTS =
+    private static final RequestDecoder<WatchRequest> REQUEST_DECODER =
             RequestDecoder.of(WatchGrpc.getWatchMethod());
 
     /** The watch id in the response to a failed create request. */
@@ -100,7 +100,7 @@ final class WatchHandler implements Call.Handler {
     @Override
     public Call.Listener start(Call call) {
         Stream receiver = new Stream(call);
-        receiver.start(CallGuard.wantsLeader(call.headers()));
+        receiver.start(CallGuard.requiresLeader(call.headers()));
         call.sendHeaders();
         call.request(1);
         return receiver;
@@ -108,36 +108,38 @@ final class WatchHandler implements Call.Handler {
 
     /** What this class knows about a watcher. The hub knows its key and position. */
     private static final class Watcher {
-        final WatchOutbox.Delivery delivery;
+        final WatchOutbox.WatcherOptions delivery;
         final boolean wantsProgress;
         final ActiveWatcher description;
-        final long bytes;
+        final long chargedBytes;
 
         /**
          * Whether no event was sent since the progress timer last fired. Only then is a progress
          * notification useful.
          */
-        volatile boolean quiet = true;
+        volatile boolean isQuiet = true;
 
-        Watcher(WatchCreateRequest request, ActiveWatcher description, long bytes) {
-            this.bytes = bytes;
+        Watcher(WatchCreateRequest request, ActiveWatcher description, long chargedBytes) {
+            this.chargedBytes = chargedBytes;
             this.description = description;
-            this.delivery = new WatchOutbox.Delivery(request.getPrevKv(), request.getFragment());
+            this.delivery =
+                    new WatchOutbox.WatcherOptions(request.getPrevKv(), request.getFragment());
             this.wantsProgress = request.getProgressNotify();
         }
     }
 
     /**
-     * A stream: receives the client's requests and the hub's events. The methods that the hub calls
-     * return whether the outbox has accepted the message. If not, the hub offers events again
-     * later. {@code call} and {@code permit}, which tracks what the call holds, are inherited.
+     * One watch stream. It receives the client's requests and the hub's events. The methods that
+     * the hub calls return whether the outbox has accepted the message. If not, the hub offers
+     * events again later. The superclass provides {@code call}, and the {@code permit} that tracks
+     * the call's turn and memory.
      */
     private final class Stream extends RequestReader
             implements WatchSink, CallObservers.WatcherSource {
 
         private final Origin origin;
 
-        private final WatchStream stream;
+        private final WatchStream hubStream;
         private final WatchOutbox outbox;
         private final Map<Long, Watcher> watchers = new ConcurrentHashMap<>();
         private Runnable leaveLeaderMonitor = () -> {};
@@ -154,16 +156,16 @@ final class WatchHandler implements Call.Handler {
          * The watcher that {@link #add} passes to the hub. The hub calls {@link #created} before
          * {@code add} returns, and that method needs it.
          */
-        private @Nullable Watcher creating;
+        private @Nullable Watcher newWatcher;
 
         /** The request that is being handled. */
         private WatchRequest request = WatchRequest.getDefaultInstance();
 
         /**
-         * Whether the rate limits have counted that request, or need not. They count only
-         * creations.
+         * Whether {@link #request} is done with the rate limits: they have counted it, or do not
+         * apply. They apply only to requests that create a watcher.
          */
-        private boolean isCounted;
+        private boolean isCountedByRateLimits;
 
         Stream(Call call) {
             super(call, context.memory());
@@ -171,9 +173,9 @@ final class WatchHandler implements Call.Handler {
             // The scheduler's share for this connection and user; null if calls are not scheduled.
             Flow flow = context.scheduler().flowOf(call);
             WatchHub hub = context.state().store().watchHub();
-            this.stream = flow == null ? hub.open(this) : hub.open(this, flow.user(), flow);
+            this.hubStream = flow == null ? hub.open(this) : hub.open(this, flow.user(), flow);
             this.outbox =
-                    new WatchOutbox(call, context, flow, sendTimes, stream::resume, this::fail);
+                    new WatchOutbox(call, context, flow, sendTimes, hubStream::resume, this::fail);
             streams.add(1);
         }
 
@@ -181,9 +183,10 @@ final class WatchHandler implements Call.Handler {
          * @param wantsLeader whether the stream ends when this member loses its leader
          */
         void start(boolean wantsLeader) {
-            observers.opened(this);
+            observers.addWatchStream(this);
             if (wantsLeader) {
-                leaveLeaderMonitor = leaderMonitor.join(() -> fail(EtcdError.NO_LEADER.status()));
+                leaveLeaderMonitor =
+                        leaderMonitor.register(() -> fail(EtcdError.NO_LEADER.status()));
             }
         }
 
@@ -192,22 +195,22 @@ final class WatchHandler implements Call.Handler {
             // End the outbox before waiting for the hub, so that nothing follows a message that was
             // lost.
             outbox.end(status);
-            withHub(this::leave);
+            runHubStep(this::unregister);
         }
 
         private void abortNow(Status status) {
-            leave();
+            unregister();
             outbox.end(status);
         }
 
         /** Removes the stream's watchers and stops its timer. */
-        private synchronized void leave() {
-            stream.close();
+        private synchronized void unregister() {
+            hubStream.close();
             watchers.keySet().forEach(this::forget);
             if (!hasEnded) {
                 hasEnded = true;
                 streams.add(-1);
-                observers.closed(this);
+                observers.removeWatchStream(this);
             }
             leaveLeaderMonitor.run();
             stopTimer();
@@ -216,12 +219,12 @@ final class WatchHandler implements Call.Handler {
         @Override
         protected void received(byte[] array, int offset, int length) {
             try {
-                request = REQUESTS.decode(array, offset, length);
+                request = REQUEST_DECODER.decode(array, offset, length);
             } catch (StatusRuntimeException malformed) {
-                withHub(() -> abortNow(malformed.getStatus()));
+                runHubStep(() -> abortNow(malformed.getStatus()));
                 return;
             }
-            isCounted = !request.hasCreateRequest() || !context.scheduler().hasLimits();
+            isCountedByRateLimits = !request.hasCreateRequest() || !context.scheduler().hasLimits();
             // A watcher that begins in the past has history to read.
             boolean isBehind = request.getCreateRequest().getStartRevision() > 0;
             long cost = length + (isBehind ? HISTORY_COST : Costs.CALL);
@@ -236,10 +239,10 @@ final class WatchHandler implements Call.Handler {
          */
         @Override
         public void refuse(RefusedException reason) {
-            refuse(ErrorMapping.rendered(reason));
+            queueCreateFailure(ErrorMapping.goClientText(reason));
             report(request.getCreateRequest(), /* user= */ null, ErrorMapping.status(reason));
             request = WatchRequest.getDefaultInstance();
-            sendAndReadOn();
+            finishRequest();
         }
 
         /**
@@ -249,8 +252,8 @@ final class WatchHandler implements Call.Handler {
         @Override
         protected void resume() {
             WatchRequest next = request;
-            if (!isCounted) {
-                isCounted = true;
+            if (!isCountedByRateLimits) {
+                isCountedByRateLimits = true;
                 int bytes = next.getSerializedSize();
                 if (!context.scheduler()
                         .passLimitsOrWait(permit, next::getCreateRequest, bytes, Long.MAX_VALUE)) {
@@ -258,7 +261,7 @@ final class WatchHandler implements Call.Handler {
                 }
             }
             request = WatchRequest.getDefaultInstance();
-            withHub(() -> handle(next));
+            runHubStep(() -> handle(next));
         }
 
         /**
@@ -266,7 +269,8 @@ final class WatchHandler implements Call.Handler {
          * the delivery pool: a commit for many watchers holds that lock for long, and an event loop
          * that serves other stores too must not wait for it.
          */
-        private void withHub(Runnable step) {
+        private void runHubStep(Runnable step) {
+            // A quota is shared only while there are keyspaces.
             if (!context.memory().quotas().of(Kind.SHARED).isShared()) {
                 step.run();
                 return;
@@ -282,7 +286,7 @@ final class WatchHandler implements Call.Handler {
             try {
                 step.run();
             } catch (RuntimeException | Error fault) {
-                abortNow(CallGuard.status(call, fault, context.measurements().log()));
+                abortNow(CallGuard.statusOfFailure(call, fault, context.measurements().log()));
             }
         }
 
@@ -294,17 +298,17 @@ final class WatchHandler implements Call.Handler {
                     return;
                 }
                 case CANCEL_REQUEST -> cancel(next.getCancelRequest().getWatchId());
-                case PROGRESS_REQUEST -> stream.requestProgressAll();
+                case PROGRESS_REQUEST -> hubStream.requestProgressAll();
                 case REQUESTUNION_NOT_SET -> {}
             }
-            sendAndReadOn();
+            finishRequest();
         }
 
         /**
          * Finishes a request: releases its memory, sends the queued responses, and asks for the
          * next request.
          */
-        private void sendAndReadOn() {
+        private void finishRequest() {
             permit.releaseUncovered();
             outbox.wake();
             outbox.readNextRequest();
@@ -318,9 +322,9 @@ final class WatchHandler implements Call.Handler {
         private void create(WatchCreateRequest request) {
             if (request.getStartRevision() < 0) {
                 // etcd gives the same response.
-                refuse(EtcdError.COMPACTED.text());
+                queueCreateFailure(EtcdError.COMPACTED.text());
                 report(request, /* user= */ null, EtcdError.COMPACTED.status());
-                sendAndReadOn();
+                finishRequest();
                 return;
             }
             ByteString key = request.getKey().isEmpty() ? KeyBytes.ZERO : request.getKey();
@@ -329,12 +333,12 @@ final class WatchHandler implements Call.Handler {
                     caller -> {
                         context.state().auth().checkRead(caller, key, request.getRangeEnd());
                         add(request, key, caller.user());
-                        sendAndReadOn();
+                        finishRequest();
                     },
                     reason -> {
-                        refuse(ErrorMapping.rendered(reason));
+                        queueCreateFailure(ErrorMapping.goClientText(reason));
                         report(request, /* user= */ null, ErrorMapping.status(reason));
-                        sendAndReadOn();
+                        finishRequest();
                     });
         }
 
@@ -342,7 +346,7 @@ final class WatchHandler implements Call.Handler {
         private void report(WatchCreateRequest request, @Nullable String user, Status status) {
             if (observers.isActive()) {
                 long now = context.measurements().clock().monotonicNanos();
-                observers.ended(
+                observers.reportCall(
                         new EndedCall(
                                 call, origin, user, request, now, EndedCall.Result.of(status)));
             }
@@ -367,9 +371,9 @@ final class WatchHandler implements Call.Handler {
             context.memory().chargeWatcher(bytes);
             boolean isAdded = false;
             byte[] start = key.toByteArray();
-            creating = new Watcher(request, new ActiveWatcher(origin, user, start), bytes);
+            newWatcher = new Watcher(request, new ActiveWatcher(origin, user, start), bytes);
             try {
-                stream.watch(
+                hubStream.watch(
                         new dev.plinth.mvcc.watch.WatchRequest(
                                 request.getWatchId(),
                                 start,
@@ -379,9 +383,9 @@ final class WatchHandler implements Call.Handler {
                                 request.getFiltersList().contains(FilterType.NODELETE)));
                 isAdded = true;
             } catch (MvccException refused) {
-                refuse(String.valueOf(refused.getMessage()));
+                queueCreateFailure(String.valueOf(refused.getMessage()));
             } finally {
-                creating = null;
+                newWatcher = null;
                 if (!isAdded) {
                     context.memory().releaseWatcher(bytes);
                 }
@@ -393,7 +397,7 @@ final class WatchHandler implements Call.Handler {
         }
 
         /** Queues the response that says that a watcher was not created. */
-        private void refuse(String reason) {
+        private void queueCreateFailure(String reason) {
             outbox.offerResponse(
                     context.state().store().currentRevision(),
                     WatchResponse.newBuilder()
@@ -405,7 +409,7 @@ final class WatchHandler implements Call.Handler {
         }
 
         private void cancel(long watchId) {
-            if (stream.cancel(watchId)) {
+            if (hubStream.cancel(watchId)) {
                 forget(watchId);
                 outbox.offerResponse(
                         context.state().store().currentRevision(),
@@ -416,13 +420,13 @@ final class WatchHandler implements Call.Handler {
         private void forget(long watchId) {
             Watcher watcher = watchers.remove(watchId);
             if (watcher != null) {
-                context.memory().releaseWatcher(watcher.bytes);
+                context.memory().releaseWatcher(watcher.chargedBytes);
             }
         }
 
         @Override
         public void created(long watchId, long currentRevision) {
-            watchers.put(watchId, Objects.requireNonNull(creating));
+            watchers.put(watchId, Objects.requireNonNull(newWatcher));
             outbox.offerResponse(
                     currentRevision,
                     WatchResponse.newBuilder().setWatchId(watchId).setCreated(true).build());
@@ -434,11 +438,11 @@ final class WatchHandler implements Call.Handler {
             if (watcher == null || watcher.delivery.hasEnded) {
                 return true;
             }
-            boolean taken = outbox.offer(watchId, watcher.delivery, events, revision);
+            boolean taken = outbox.offerEvents(watchId, watcher.delivery, events, revision);
             if (taken) {
                 eventsSent.add(events.size());
-                observers.sent(watcher.description, events.encodedBytes());
-                watcher.quiet = false;
+                observers.reportEvents(watcher.description, events.encodedBytes());
+                watcher.isQuiet = false;
                 hasBulk |= events.isBulk();
             }
             return taken;
@@ -446,11 +450,11 @@ final class WatchHandler implements Call.Handler {
 
         @Override
         public boolean progress(long watchId, long revision) {
-            boolean isAsked = watchId == WatchStream.ALL_WATCHERS;
-            if (!(isAsked ? outbox.hasRoom() : outbox.hasRoomUnasked())) {
+            boolean isRequestedByClient = watchId == WatchStream.ALL_WATCHERS;
+            if (!(isRequestedByClient ? outbox.hasRoom() : outbox.hasRoomForPeriodicProgress())) {
                 return false;
             }
-            outbox.progress(revision, WatchResponse.newBuilder().setWatchId(watchId).build());
+            outbox.offerProgress(revision, WatchResponse.newBuilder().setWatchId(watchId).build());
             return true;
         }
 
@@ -458,7 +462,7 @@ final class WatchHandler implements Call.Handler {
         public boolean compacted(long watchId, long compactRevision) {
             // As in etcd, the header of this response contains no revision.
             outbox.offerResponse(
-                    /* revision= */ 0, WatchSender.compacted(watchId, compactRevision));
+                    /* revision= */ 0, WatchSender.compactedResponse(watchId, compactRevision));
             return true;
         }
 
@@ -482,34 +486,37 @@ final class WatchHandler implements Call.Handler {
             progressTimer =
                     context.threads()
                             .timer()
-                            .scheduleAtFixedRate(this::tick, period, period, TimeUnit.NANOSECONDS);
+                            .scheduleAtFixedRate(
+                                    this::requestPeriodicProgress,
+                                    period,
+                                    period,
+                                    TimeUnit.NANOSECONDS);
         }
 
         /**
          * Asks for a progress notification for each watcher that wants them and had no event since
-         * the last tick.
+         * the progress timer last fired.
          */
-        private void tick() {
+        private void requestPeriodicProgress() {
             watchers.forEach((watchId, watcher) -> {
-                if (watcher.wantsProgress && watcher.quiet && !watcher.delivery.hasEnded) {
-                    stream.requestProgress(watchId);
+                if (watcher.wantsProgress && watcher.isQuiet && !watcher.delivery.hasEnded) {
+                    hubStream.requestProgress(watchId);
                 }
-                watcher.quiet = true;
+                watcher.isQuiet = true;
             });
             outbox.wake();
         }
 
         /**
          * Sends progress notifications before the connection ends. A client resumes a watch after
-         * the last revision that it has heard of. Without a notification, that revision is old if
-         * the keys rarely change. It may be compacted, and the client would have to list them
-         * again.
+         * the last revision that it has heard of. If the watched keys rarely change, that revision
+         * is old and may have been compacted, which would force the client to list the keys again.
          */
         @Override
-        public void draining() {
+        public void onDraining() {
             watchers.forEach((watchId, watcher) -> {
                 if (watcher.wantsProgress && !watcher.delivery.hasEnded) {
-                    stream.requestProgress(watchId);
+                    hubStream.requestProgress(watchId);
                 }
             });
         }
@@ -522,14 +529,14 @@ final class WatchHandler implements Call.Handler {
         }
 
         @Override
-        public void ready() {
+        public void onReady() {
             outbox.wakeForBulk();
         }
 
         @Override
         public void closed() {
-            withHub(this::leave);
-            outbox.ended();
+            runHubStep(this::unregister);
+            outbox.onCallClosed();
         }
     }
 }

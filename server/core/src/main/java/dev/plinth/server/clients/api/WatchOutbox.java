@@ -50,14 +50,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class WatchOutbox {
     // How many messages with events may wait, and how many bytes they may have.
-    private static final int EVENTS_MAX = 4096;
+    private static final int EVENT_MESSAGES_MAX = 4096;
     private static final long EVENT_BYTES_MAX = 4L << 20;
 
     /** How many responses may wait before we stop reading the client's requests. */
     private static final int RESPONSES_MAX = 256;
 
     /** Memory that a waiting message needs in addition to its events. */
-    private static final int MESSAGE_BYTES = 64;
+    private static final int MESSAGE_OVERHEAD_BYTES = 64;
 
     /** How many bytes one task may send on the event loop. */
     static final int LOOP_BYTES_MAX = 64 << 10;
@@ -75,16 +75,16 @@ final class WatchOutbox {
     private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
 
     /** Which form of events one watcher wants. */
-    static final class Delivery {
-        final boolean previousPairs;
-        final boolean fragments;
+    static final class WatcherOptions {
+        final boolean wantsPrevKv;
+        final boolean allowsFragments;
 
         /** Whether the watcher was told that it gets no more events. */
         volatile boolean hasEnded;
 
-        Delivery(boolean previousPairs, boolean fragments) {
-            this.previousPairs = previousPairs;
-            this.fragments = fragments;
+        WatcherOptions(boolean wantsPrevKv, boolean allowsFragments) {
+            this.wantsPrevKv = wantsPrevKv;
+            this.allowsFragments = allowsFragments;
         }
     }
 
@@ -96,11 +96,12 @@ final class WatchOutbox {
      * The events for one watcher that wait in the queue.
      *
      * @param bytes what is charged for them in the queue
-     * @param grant the limiter's permission to queue them, which goes back to it when they leave
+     * @param grant the limiter's permission to queue them. It is returned to the limiter when the
+     *     events leave the queue
      */
     record Events(
             long watchId,
-            Delivery delivery,
+            WatcherOptions options,
             WatchEvents events,
             long revision,
             long bytes,
@@ -108,10 +109,12 @@ final class WatchOutbox {
             implements Message {}
 
     /**
-     * The next part to send of the events {@code of}, whose previous pairs are too long for one
-     * response. It is always first in the queue.
+     * The unsent rest of a message whose events are too long for one response once {@code prev_kv}
+     * is added. It is always first in the queue.
+     *
+     * @param part the part to send next
      */
-    private record Rest(Events of, WatchPart part) implements Message {}
+    private record Rest(Events whole, WatchPart part) implements Message {}
 
     private final Call call;
     private final Log log;
@@ -119,24 +122,24 @@ final class WatchOutbox {
     private final WatchSender sender;
     private final Executor loop;
     private final DeliveryJob poolJob;
-    private final Runnable onLoop = this::runOnLoop;
-    private final Runnable onPool = this::run;
-    private final Runnable room;
+    private final Runnable loopTask = this::runOnLoop;
+    private final Runnable poolTask = this::run;
+    private final Runnable onRoom;
     private final Consumer<Status> abort;
     private final MemoryBudget memory;
     private final WatchSendTimes times;
     private final ArrayDeque<Message> messages = new ArrayDeque<>();
 
-    /** Counts the requests to send. It is 0 exactly while no task is sending or about to. */
+    /** Counts the wake-ups. It is 0 exactly while no task is sending or about to. */
     private final AtomicInteger wakeUps = new AtomicInteger();
 
-    // The lock of messages guards the fields from here to end.
+    // The fields from eventBytes to closeStatus are guarded by synchronized (messages).
     private long eventBytes;
-    private int eventCount;
+    private int eventMessageCount;
     private int responseCount;
 
     /** Whether to read the client's next request once enough responses are sent. */
-    private boolean isRequestOwed;
+    private boolean wantsNextRequest;
 
     /** Whether events were rejected, so that the hub must be told when there is room again. */
     private boolean hasRejectedEvents;
@@ -145,9 +148,9 @@ final class WatchOutbox {
     private boolean isDiscarded;
 
     /** The status with which the sending task must close the call; null until then. */
-    private @Nullable Status end;
+    private @Nullable Status closeStatus;
 
-    /** Whether the call was closed with {@link #end}. Only for the task that sends. */
+    /** Whether the call was closed with {@link #closeStatus}. Only for the task that sends. */
     private boolean isClosed;
 
     /** How many more bytes the sending task may send before it needs a new turn on the pool. */
@@ -156,7 +159,7 @@ final class WatchOutbox {
     /**
      * @param flow the scheduler's flow that is charged for the work on the pool; null if calls are
      *     not scheduled
-     * @param room called when events are accepted again after a rejection
+     * @param onRoom called when events are accepted again after a rejection
      * @param abort called after an unexpected error; must call {@link #end} with this status
      */
     WatchOutbox(
@@ -164,20 +167,20 @@ final class WatchOutbox {
             ServiceContext context,
             @Nullable Flow flow,
             WatchSendTimes times,
-            Runnable room,
+            Runnable onRoom,
             Consumer<Status> abort) {
         this(
                 call,
                 context.state().member(),
                 context.state().store(),
                 context.limits().messageBytesMax(),
-                call::later,
+                call::runLater,
                 new DeliveryJob(context.threads().deliveries(), flow),
                 context.memory(),
                 context.state().policy(),
                 context.measurements().log(),
                 times,
-                room,
+                onRoom,
                 abort);
     }
 
@@ -192,16 +195,16 @@ final class WatchOutbox {
             ClientPolicy policy,
             Log log,
             WatchSendTimes times,
-            Runnable room,
+            Runnable onRoom,
             Consumer<Status> abort) {
         this.call = call;
         this.log = log;
         Runnable wake = this::wake;
-        UnreadResponses connection = Client.of(call).unread();
+        UnreadResponses unread = Client.of(call).unread();
         this.limiter =
                 policy.newWatchLimiter(
                         call,
-                        connection == null ? new ConnectionBacklog() : connection.events(),
+                        unread == null ? new ConnectionBacklog() : unread.watchBacklog(),
                         wake);
         this.sender =
                 new WatchSender(
@@ -210,7 +213,7 @@ final class WatchOutbox {
         this.poolJob = poolJob;
         this.memory = memory;
         this.times = times;
-        this.room = room;
+        this.onRoom = onRoom;
         this.abort = abort;
     }
 
@@ -220,7 +223,7 @@ final class WatchOutbox {
     }
 
     /** Adds a progress notification. The next {@link #wake} sends it. */
-    void progress(long revision, WatchResponse body) {
+    void offerProgress(long revision, WatchResponse body) {
         add(WatchSendTimes.Kind.PROGRESS, revision, body);
     }
 
@@ -240,7 +243,7 @@ final class WatchOutbox {
     void readNextRequest() {
         synchronized (messages) {
             if (!hasRoomForResponse()) {
-                isRequestOwed = true;
+                wantsNextRequest = true;
                 return;
             }
         }
@@ -248,16 +251,16 @@ final class WatchOutbox {
     }
 
     private boolean hasRoomForResponse() {
-        return responseCount < RESPONSES_MAX && limiter.fitsResponse(responseCount);
+        return responseCount < RESPONSES_MAX && limiter.mayQueueResponse(responseCount);
     }
 
     private void responseSent() {
         synchronized (messages) {
             responseCount--;
-            if (!isRequestOwed || responseCount > RESPONSES_MAX / 2) {
+            if (!wantsNextRequest || responseCount > RESPONSES_MAX / 2) {
                 return;
             }
-            isRequestOwed = false;
+            wantsNextRequest = false;
         }
         call.request(1);
     }
@@ -268,38 +271,38 @@ final class WatchOutbox {
      * @return false if the hub must offer them again later; true also after the end of the stream,
      *     when no one needs them
      */
-    boolean offer(long watchId, Delivery how, WatchEvents events, long revision) {
-        long bytes = limiter.chargeOf(events, how.previousPairs);
+    boolean offerEvents(long watchId, WatcherOptions options, WatchEvents events, long revision) {
+        long bytes = limiter.chargeOf(events, options.wantsPrevKv);
         synchronized (messages) {
             if (isDiscarded) {
                 return true;
             }
             // The queued events of all streams share a quarter of the memory budget. A stream that
-            // can send may exceed that, so that it makes progress. A stalled one must not: events
-            // from history are copies, and each stream would hold one.
-            boolean canSend = eventCount == 0 && call.isReady();
-            Grant grant = canSend ? limiter.tryReserve(bytes, how.previousPairs) : null;
+            // can send may exceed that, so that it makes progress. A stalled stream must not:
+            // events from history are copied, so every stalled stream would hold its own copy.
+            boolean canSend = eventMessageCount == 0 && call.isReady();
+            Grant grant = canSend ? limiter.tryReserve(bytes, options.wantsPrevKv) : null;
             if (grant != null) {
-                memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
-            } else if (eventCount >= EVENTS_MAX
-                    || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
-                    || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES)) {
+                memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_OVERHEAD_BYTES);
+            } else if (eventMessageCount >= EVENT_MESSAGES_MAX
+                    || (eventMessageCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
+                    || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_OVERHEAD_BYTES)) {
                 hasRejectedEvents = true;
                 return false;
             } else {
                 grant = Grant.FREE;
             }
-            eventCount++;
+            eventMessageCount++;
             eventBytes += bytes;
             limiter.queued(bytes);
-            messages.add(new Events(watchId, how, events, revision, bytes, grant));
+            messages.add(new Events(watchId, options, events, revision, bytes, grant));
             return true;
         }
     }
 
     boolean hasRoom() {
         synchronized (messages) {
-            return eventCount < EVENTS_MAX
+            return eventMessageCount < EVENT_MESSAGES_MAX
                     && eventBytes < EVENT_BYTES_MAX
                     && responseCount < RESPONSES_MAX;
         }
@@ -309,7 +312,7 @@ final class WatchOutbox {
      * Whether there is room for a periodic progress notification, which no request has asked for.
      * It needs room among the responses too.
      */
-    boolean hasRoomUnasked() {
+    boolean hasRoomForPeriodicProgress() {
         synchronized (messages) {
             return hasRoom() && hasRoomForResponse();
         }
@@ -319,13 +322,13 @@ final class WatchOutbox {
     void end(Status status) {
         discard();
         synchronized (messages) {
-            end = status;
+            closeStatus = status;
         }
         wake();
     }
 
     /** Call this when the call is over. */
-    void ended() {
+    void onCallClosed() {
         discard();
         limiter.close();
         sender.close();
@@ -342,10 +345,10 @@ final class WatchOutbox {
         int events = 0;
         long bytes = 0;
         for (Message message : dropped) {
-            if ((message instanceof Rest rest ? rest.of() : message) instanceof Events of) {
+            if ((message instanceof Rest rest ? rest.whole() : message) instanceof Events queued) {
                 events++;
-                bytes += of.bytes();
-                limiter.dequeued(of.bytes(), of.grant());
+                bytes += queued.bytes();
+                limiter.dequeued(queued.bytes(), queued.grant());
             } else if (message instanceof Response response) {
                 limiter.responseDequeued(response.encoded().size());
             }
@@ -356,7 +359,7 @@ final class WatchOutbox {
     /** Starts sending, unless a task is already doing it. */
     void wake() {
         if (wakeUps.getAndIncrement() == 0) {
-            loop.execute(onLoop);
+            loop.execute(loopTask);
         }
     }
 
@@ -373,13 +376,16 @@ final class WatchOutbox {
     private void moveToPool() {
         long bytes;
         synchronized (messages) {
-            long waiting = Math.min(eventBytes + (long) eventCount * MESSAGE_BYTES, TURN_BYTES_MAX);
-            boolean sendsEvents = eventCount > 0 && sender.hasRoom() && !sender.isWaiting();
+            long waiting =
+                    Math.min(
+                            eventBytes + (long) eventMessageCount * MESSAGE_OVERHEAD_BYTES,
+                            TURN_BYTES_MAX);
+            boolean sendsEvents = eventMessageCount > 0 && sender.hasRoom() && !sender.isWaiting();
             bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
         }
         // Allow some more bytes, because more may be queued before the task starts.
         allowedBytes = bytes + LOOP_BYTES_MAX;
-        poolJob.execute(onPool, bytes);
+        poolJob.execute(poolTask, bytes);
     }
 
     private void runOnLoop() {
@@ -403,7 +409,7 @@ final class WatchOutbox {
                 }
             } catch (RuntimeException | Error fault) {
                 poolJob.endTurn(/* isMeasured= */ false);
-                failed(fault);
+                abortAfterFault(fault);
             }
         } while (!wakeUps.compareAndSet(seen, 0));
     }
@@ -412,8 +418,8 @@ final class WatchOutbox {
      * Ends the stream. Its client would otherwise wait for events that never come, because the
      * message is lost.
      */
-    private void failed(Throwable fault) {
-        Status status = CallGuard.status(call, fault, log);
+    private void abortAfterFault(Throwable fault) {
+        Status status = CallGuard.statusOfFailure(call, fault, log);
 
         if (!isClosed) {
             abort.accept(status);
@@ -425,9 +431,9 @@ final class WatchOutbox {
             sender.releaseWhatIsRead();
             Message next;
             synchronized (messages) {
-                if (end != null) {
+                if (closeStatus != null) {
                     isClosed = true;
-                    call.close(end);
+                    call.close(closeStatus);
                     return;
                 }
                 if (!sender.canSend() || (messages.isEmpty() && !hasRejectedEvents)) {
@@ -452,7 +458,7 @@ final class WatchOutbox {
                     limiter.responseDequeued(size);
                     call.sendMessage(encoded);
                     limiter.sent(call, size);
-                    times.sent(kind, /* events= */ 0, begunNanos);
+                    times.recordSend(kind, /* events= */ 0, begunNanos);
                     responseSent();
                 }
                 case Events events -> send(events, /* part= */ null, begunNanos);
@@ -466,30 +472,30 @@ final class WatchOutbox {
         if (message instanceof Rest(Events _, WatchPart part)) {
             return part.bytes() + (long) (part.to() - part.from()) * PREVIOUS_PAIR_BYTES;
         }
-        if (!(message instanceof Events of)) {
-            return MESSAGE_BYTES;
+        if (!(message instanceof Events queued)) {
+            return MESSAGE_OVERHEAD_BYTES;
         }
-        long perEvent = of.delivery().previousPairs ? PREVIOUS_PAIR_BYTES : MESSAGE_BYTES;
-        return of.events().encodedBytes() + of.events().size() * perEvent;
+        long perEvent = queued.options().wantsPrevKv ? PREVIOUS_PAIR_BYTES : MESSAGE_OVERHEAD_BYTES;
+        return queued.events().encodedBytes() + queued.events().size() * perEvent;
     }
 
     /** Stops counting events that were sent or discarded, and reports when there is room again. */
     private void releaseEvents(int events, long bytes) {
         boolean resume;
-        memory.releaseBacklog(Use.WATCHES, bytes + (long) events * MESSAGE_BYTES);
+        memory.releaseBacklog(Use.WATCHES, bytes + (long) events * MESSAGE_OVERHEAD_BYTES);
         synchronized (messages) {
-            eventCount -= events;
+            eventMessageCount -= events;
             eventBytes -= bytes;
             resume =
                     hasRejectedEvents
-                            && eventCount <= EVENTS_MAX / 2
+                            && eventMessageCount <= EVENT_MESSAGES_MAX / 2
                             && eventBytes <= EVENT_BYTES_MAX / 2;
             if (resume) {
                 hasRejectedEvents = false;
             }
         }
         if (resume) {
-            room.run();
+            onRoom.run();
         }
     }
 
@@ -497,7 +503,7 @@ final class WatchOutbox {
     private void send(Events message, @Nullable WatchPart part, long begunNanos) {
         boolean isPutBack = false;
         try {
-            if (!message.delivery().hasEnded) {
+            if (!message.options().hasEnded) {
                 WatchPart next =
                         part == null
                                 ? sender.sendIfShort(message, begunNanos)

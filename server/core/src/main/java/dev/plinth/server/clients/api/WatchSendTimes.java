@@ -62,7 +62,7 @@ final class WatchSendTimes {
         return clock.monotonicNanos();
     }
 
-    void sent(Kind kind, int events, long begunNanos) {
+    void recordSend(Kind kind, int events, long begunNanos) {
         long took = clock.monotonicNanos() - begunNanos;
         switch (kind) {
             case EVENTS -> {

@@ -24,34 +24,31 @@ import org.jspecify.annotations.Nullable;
 /**
  * Turns the events of a {@link WatchOutbox} into responses, and sends them.
  *
- * <p>The previous key-value pairs that a watcher asks for with {@code prev_kv} can be far larger
- * than their events. If so, they are measured first and sent in parts. Each part waits until its
- * connection has few unread parts. Then it gets its memory before it is copied, and keeps it until
- * the client has read it. If a part cannot get its memory, its watcher is cancelled as if its
- * revision were compacted. Clients know how to recover from that, while Go's client hides the
- * reason of any other cancellation.
+ * <p>A watcher with {@code prev_kv} also gets the previous key-value pair of each event. These
+ * pairs can be far larger than the events. If so, they are measured first, and the events are sent
+ * in <i>parts</i>. Each part waits until its connection has few unread parts. It then reserves
+ * memory before its pairs are copied, and keeps that memory until the client has read the part. If
+ * the memory is refused, the watcher is cancelled as if its revision were compacted. Clients know
+ * how to recover from that, while Go's client hides the reason of any other cancellation.
  *
  * <p>Only the outbox's sending task may call the methods, unless a method says otherwise. Nothing
  * here blocks.
  */
 final class WatchSender {
     /**
-     * Previous pairs may always add this many bytes to a message without being measured and sent in
-     * parts. If the events are long, they may add more, in proportion.
+     * The <i>allowance</i> is the number of bytes that previous pairs may add to a message before
+     * it must be sent in parts. It grows with the size of the events, from this minimum.
      */
-    private static final int UNMEASURED_BYTES = 64 << 10;
+    private static final int PREV_KV_ALLOWANCE_MIN = 64 << 10;
 
-    /**
-     * The most that previous pairs may add without being measured, however long the events are,
-     * since each stream makes its own copy.
-     */
-    private static final int UNMEASURED_BYTES_MAX = 4 << 20;
+    /** Limits the allowance, because each stream makes its own copy of the previous pairs. */
+    private static final int PREV_KV_ALLOWANCE_MAX = 4 << 20;
 
     /**
      * A further part waits while the unread parts of its connection exceed a quarter of the budget.
      * A keyspace's budget can be smaller than the usual limit of a connection.
      */
-    private static final int CONNECTION_BUDGET_PARTS = 4;
+    private static final int CONNECTION_BUDGET_DIVISOR = 4;
 
     private final Call call;
     private final LocalMember member;
@@ -67,18 +64,18 @@ final class WatchSender {
     /**
      * Counts what the client's connection has not read yet; null for a call of the JSON gateway.
      */
-    private final @Nullable UnreadResponses connection;
+    private final @Nullable UnreadResponses unreadResponses;
 
-    /** The bytes that {@link #connection} counts for the current part. */
+    /** The bytes that {@link #unreadResponses} counts for the current part. */
     private final AtomicLong countedBytes = new AtomicLong();
 
     /** The memory of the part that is next, or that was sent last. */
-    private volatile @Nullable WatchResponseMemory unread;
+    private volatile @Nullable WatchResponseMemory partMemory;
 
     private volatile boolean waitsForConnection;
     private volatile boolean isClosed;
 
-    /** Whether {@link #unread} belongs to a part that was sent. */
+    /** Whether {@link #partMemory} belongs to a part that was sent. */
     private boolean isPartSent;
 
     /**
@@ -103,17 +100,17 @@ final class WatchSender {
         this.log = log;
         this.times = times;
         this.wake = wake;
-        this.connection = Client.of(call).unread();
+        this.unreadResponses = Client.of(call).unread();
     }
 
     /** Gives back the memory of what the client has read. May wake other streams. */
     void releaseWhatIsRead() {
         if (limiter.isStalled() && call.isReady()) {
-            limiter.wasRead();
+            limiter.onClientRead();
         }
         if (isPartSent && call.isReady()) {
             releasePart();
-            unread = null;
+            partMemory = null;
             isPartSent = false;
         }
     }
@@ -129,8 +126,8 @@ final class WatchSender {
 
     /** Whether the next part waits for its connection or for memory. Any thread. */
     boolean isWaiting() {
-        WatchResponseMemory charge = unread;
-        return waitsForConnection || (charge != null && charge.isWaiting());
+        WatchResponseMemory reservation = partMemory;
+        return waitsForConnection || (reservation != null && reservation.isWaiting());
     }
 
     /** Call this when the call is over. Any thread. */
@@ -146,13 +143,14 @@ final class WatchSender {
     @Nullable WatchPart sendIfShort(Events message, long begunNanos) {
         WatchEvents events = message.events();
         WatchBody whole;
-        if (message.delivery().previousPairs) {
+        if (message.options().wantsPrevKv) {
             // Allow a multiple of the events' size. The events keep that much memory alive anyway,
             // and all streams share it.
-            long added = WatchLimiter.PREVIOUS_RATIO_MAX * events.encodedBytes();
-            int usualMax = Math.clamp(added, UNMEASURED_BYTES, UNMEASURED_BYTES_MAX);
-            int addedMax = limiter.addedBytesMax(events, usualMax);
-            List<byte[]> encoded = events.encodedWithPrevious(store, addedMax);
+            long proportionalBytes = WatchLimiter.PREV_KV_RATIO_MAX * events.encodedBytes();
+            int usualAllowance =
+                    Math.clamp(proportionalBytes, PREV_KV_ALLOWANCE_MIN, PREV_KV_ALLOWANCE_MAX);
+            int allowance = limiter.prevKvBytesMax(events, usualAllowance);
+            List<byte[]> encoded = events.encodedWithPrevious(store, allowance);
             if (encoded == null) {
                 return partOf(message, /* from= */ 0);
             }
@@ -162,12 +160,12 @@ final class WatchSender {
         }
         sendWhole(message, whole);
         limiter.sent(call, whole.size());
-        times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begunNanos);
+        times.recordSend(WatchSendTimes.Kind.EVENTS, events.size(), begunNanos);
         return null;
     }
 
     private WatchPart partOf(Events message, int from) {
-        boolean fragments = message.delivery().fragments;
+        boolean fragments = message.options().allowsFragments;
         return WatchPart.of(message.events(), from, fragments, messageBytesMax, store);
     }
 
@@ -177,34 +175,34 @@ final class WatchSender {
      */
     @Nullable WatchPart sendPart(Events message, WatchPart part, long begunNanos) {
         if (!part.fitsMessage()) {
-            giveUp(message, part, "a response must be shorter than 2 GiB");
+            cancelAsCompacted(message, part, "a response must be shorter than 2 GiB");
             return null;
         }
-        WatchResponseMemory charge = unread;
-        if (charge == null && countForConnection(part.memoryBytes())) {
-            charge = WatchResponseMemory.of(memory, part.memoryBytes(), wake);
-            unread = charge;
+        WatchResponseMemory reservation = partMemory;
+        if (reservation == null && tryAddToConnection(part.memoryBytes())) {
+            reservation = WatchResponseMemory.request(memory, part.memoryBytes(), wake);
+            partMemory = reservation;
         }
         if (isClosed) {
             releasePart();
             return null;
         }
-        if (charge == null || charge.isWaiting()) {
+        if (reservation == null || reservation.isWaiting()) {
             return part;
         }
-        RefusedException refusal = charge.refusal();
+        RefusedException refusal = reservation.refusal();
         if (refusal != null) {
             releasePart();
-            unread = null;
-            giveUp(message, part, String.valueOf(refusal.getMessage()));
+            partMemory = null;
+            cancelAsCompacted(message, part, String.valueOf(refusal.getMessage()));
             return null;
         }
         isPartSent = true;
-        charge.sentOn(call);
+        reservation.sentOn(call);
         boolean hasMore = part.to() < message.events().size();
         List<byte[]> encoded = part.read(message.events(), store);
-        sendFragment(message, hasMore && message.delivery().fragments, encoded);
-        times.sent(WatchSendTimes.Kind.EVENTS, encoded.size(), begunNanos);
+        sendFragment(message, hasMore && message.options().allowsFragments, encoded);
+        times.recordSend(WatchSendTimes.Kind.EVENTS, encoded.size(), begunNanos);
         return hasMore ? partOf(message, part.to()) : null;
     }
 
@@ -212,18 +210,18 @@ final class WatchSender {
      * Adds a part to its connection's unread parts. Returns false if it has to wait for the client
      * to read others.
      */
-    private boolean countForConnection(long bytes) {
-        if (connection == null) {
+    private boolean tryAddToConnection(long bytes) {
+        if (unreadResponses == null) {
             return true;
         }
         long othersMax =
                 memory.isBounded()
-                        ? memory.largestBytes() / CONNECTION_BUDGET_PARTS
+                        ? memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR
                         : Long.MAX_VALUE;
         // Set the flag first, because connectionHasRead may clear it before tryAddPart returns
         // false.
         waitsForConnection = true;
-        if (!connection.tryAddPart(bytes, othersMax, onConnectionRead)) {
+        if (!unreadResponses.tryAddPart(bytes, othersMax, onConnectionRead)) {
             return false;
         }
         waitsForConnection = false;
@@ -237,12 +235,12 @@ final class WatchSender {
     }
 
     private void releasePart() {
-        WatchResponseMemory charge = unread;
-        if (charge != null) {
-            charge.close();
+        WatchResponseMemory reservation = partMemory;
+        if (reservation != null) {
+            reservation.close();
         }
-        if (connection != null) {
-            connection.removePart(countedBytes.getAndSet(0), onConnectionRead);
+        if (unreadResponses != null) {
+            unreadResponses.removePart(countedBytes.getAndSet(0), onConnectionRead);
         }
     }
 
@@ -250,9 +248,9 @@ final class WatchSender {
      * Ends a watcher as compacted, because a part cannot be sent. Like any compacted watcher, it
      * keeps its id until the client cancels it.
      */
-    private void giveUp(Events message, WatchPart part, String why) {
+    private void cancelAsCompacted(Events message, WatchPart part, String why) {
         long revision = message.events().get(part.from()).modRevision();
-        message.delivery().hasEnded = true;
+        message.options().hasEnded = true;
         log.warn(
                 "cancelled a watcher as compacted, because previous values do not fit in memory",
                 "revision",
@@ -262,14 +260,14 @@ final class WatchSender {
         call.sendMessage(
                 encode(
                         /* revision= */ 0,
-                        ResponseBody.of(compacted(message.watchId(), revision + 1))));
+                        ResponseBody.of(compactedResponse(message.watchId(), revision + 1))));
     }
 
     /**
      * Builds the response that ends a watcher because it needs a revision below {@code
      * compactRevision}.
      */
-    static WatchResponse compacted(long watchId, long compactRevision) {
+    static WatchResponse compactedResponse(long watchId, long compactRevision) {
         return WatchResponse.newBuilder()
                 .setWatchId(watchId)
                 .setCanceled(true)
@@ -279,7 +277,9 @@ final class WatchSender {
 
     private void sendWhole(Events message, WatchBody whole) {
         List<byte[]> encoded = whole.events();
-        if (message.delivery().fragments && encoded.size() > 1 && whole.size() >= messageBytesMax) {
+        if (message.options().allowsFragments
+                && encoded.size() > 1
+                && whole.size() >= messageBytesMax) {
             sendFragments(message, encoded);
         } else {
             call.sendMessage(encode(message.revision(), whole));

@@ -29,13 +29,13 @@ public final class ArrivingRequest extends Reservation {
     /** The callbacks of the call whose request may have to wait. They may run on any thread. */
     public interface Owner {
         /** The request that had to wait has its memory. */
-        void admitted();
+        void onMemoryReserved();
 
         /** The request has lost its memory, and may keep only what has arrived. */
-        default void reclaimed() {}
+        default void onMemoryReclaimed() {}
 
         /** Runs a task on the event loop on which the request arrives. */
-        void later(Runnable task);
+        void runLater(Runnable task);
 
         void refuse(RefusedException reason);
     }
@@ -44,17 +44,17 @@ public final class ArrivingRequest extends Reservation {
     public static final int SMALL_BYTES = 1024;
 
     /**
-     * A request has stopped if its whole connection has brought less than {@link
-     * #PROGRESS_BYTES_MIN} in each of this many seconds in a row. A pause in the request's own
-     * bytes may last longer, because a busy client lets its streams take turns.
+     * A request counts as stopped after this many seconds in a row in which its whole connection
+     * received less than {@link #PROGRESS_BYTES_MIN} per second. A pause in the request's own bytes
+     * may last longer, because a busy client lets its streams take turns.
      */
-    private static final int STOPPED_SECONDS = 2;
+    private static final int CONNECTION_STALL_SECONDS = 2;
 
     /**
      * On a busy connection, a request has stopped if fewer than {@link #PROGRESS_BYTES_MIN} of its
      * own bytes have arrived in this many seconds.
      */
-    private static final int PASSED_OVER_SECONDS = 4;
+    private static final int REQUEST_STALL_SECONDS = 4;
 
     private static final int PROGRESS_BYTES_MIN = 4096;
 
@@ -75,8 +75,8 @@ public final class ArrivingRequest extends Reservation {
     private volatile boolean isCovered;
 
     /**
-     * Counts the bytes that arrive on the request's connection. Null unless {@link #cover} has
-     * started the checks of {@link #secondPassed}.
+     * Counts the bytes that arrive on the request's connection. Null unless {@link #markCovered}
+     * has started the checks of {@link #checkProgress}.
      */
     private volatile @Nullable LongSupplier connectionProgress;
 
@@ -86,14 +86,14 @@ public final class ArrivingRequest extends Reservation {
     /** How many bytes have arrived. Only the event loop writes it. */
     private volatile long arrivedBytes;
 
-    /** Whether {@link #arrived} was called. Only the event loop uses it. */
+    /** Whether {@link #markComplete} was called. Only the event loop uses it. */
     private boolean isComplete;
 
-    // The state of secondPassed, which only its thread uses. -1 means that it has not run yet.
+    // The state of checkProgress, which only its thread uses. -1 means that it has not run yet.
     private long connectionProgressBefore = -1;
-    private int stoppedSeconds;
+    private int connectionStalledSeconds;
     private long arrivedBefore;
-    private int passedOverSeconds;
+    private int requestStalledSeconds;
 
     /**
      * @param owner null if the request neither waits nor is refused
@@ -110,7 +110,7 @@ public final class ArrivingRequest extends Reservation {
      * @param connectionBytes counts what arrives on its connection; null if the call needs nothing
      *     more from its client
      */
-    public boolean admits(int messageBytes, @Nullable LongSupplier connectionBytes) {
+    public boolean reserveOrWait(int messageBytes, @Nullable LongSupplier connectionBytes) {
         Owner requestOwner = owner;
         length = messageBytes;
         isCovered = messageBytes <= SMALL_BYTES;
@@ -118,15 +118,15 @@ public final class ArrivingRequest extends Reservation {
             return true;
         }
         if (tryAcquire(messageBytes)) {
-            cover(connectionBytes);
+            markCovered(connectionBytes);
             return true;
         }
         await(
                 messageBytes,
                 () -> {
-                    cover(connectionBytes);
+                    markCovered(connectionBytes);
                     releaseUnreserved(/* next= */ 0);
-                    requestOwner.admitted();
+                    requestOwner.onMemoryReserved();
                 },
                 requestOwner::refuse);
         return false;
@@ -134,9 +134,9 @@ public final class ArrivingRequest extends Reservation {
 
     /**
      * Records a message's length without reserving memory, for a caller that will call {@link
-     * #admits} later. The bytes that arrive until then are charged as unreserved.
+     * #reserveOrWait} later. The bytes that arrive until then are charged as unreserved.
      */
-    public void postpone(int messageBytes) {
+    public void postponeReservation(int messageBytes) {
         length = messageBytes;
     }
 
@@ -144,12 +144,12 @@ public final class ArrivingRequest extends Reservation {
      * Marks the request as having its memory, and lets the budget check each second that it keeps
      * arriving.
      */
-    private void cover(@Nullable LongSupplier connectionBytes) {
+    private void markCovered(@Nullable LongSupplier connectionBytes) {
         isCovered = true;
         if (connectionBytes != null) {
             connectionProgress = connectionBytes;
-            memory.arriving().add(this);
-            memory.planSecond();
+            memory.arrivingRequests().add(this);
+            memory.scheduleCheck();
             // Another thread may have ended the call before the request was added.
             if (unreserved == ENDED) {
                 stopChecking();
@@ -159,7 +159,7 @@ public final class ArrivingRequest extends Reservation {
 
     private void stopChecking() {
         if (connectionProgress != null) {
-            memory.arriving().remove(this);
+            memory.arrivingRequests().remove(this);
         }
     }
 
@@ -172,7 +172,7 @@ public final class ArrivingRequest extends Reservation {
         arrivedBytes += bytes;
         if (!isCovered && !chargeUnreserved(bytes) && owner != null) {
             end();
-            owner.refuse(tooManyWait(length));
+            owner.refuse(tooManyWaitingError(length));
         }
     }
 
@@ -183,7 +183,7 @@ public final class ArrivingRequest extends Reservation {
      */
     public void checkRoom() throws RefusedException {
         if (!memory.fitsUnreserved(/* moreBytes= */ 0)) {
-            throw tooManyWait(length);
+            throw tooManyWaitingError(length);
         }
     }
 
@@ -207,23 +207,24 @@ public final class ArrivingRequest extends Reservation {
      * Checks whether the request has stopped arriving, and takes its memory back if others wait.
      * Called once a second while the request has its memory and is not complete.
      */
-    void secondPassed(boolean othersWait) {
+    void checkProgress(boolean othersWait) {
         long arrived = arrivedBytes;
-        long now = Objects.requireNonNull(connectionProgress).getAsLong();
+        long connectionBytes = Objects.requireNonNull(connectionProgress).getAsLong();
         boolean hasMoved =
                 connectionProgressBefore >= 0
-                        && now - connectionProgressBefore >= PROGRESS_BYTES_MIN;
-        stoppedSeconds = hasMoved ? 0 : stoppedSeconds + 1;
-        connectionProgressBefore = now;
-        passedOverSeconds++;
+                        && connectionBytes - connectionProgressBefore >= PROGRESS_BYTES_MIN;
+        connectionStalledSeconds = hasMoved ? 0 : connectionStalledSeconds + 1;
+        connectionProgressBefore = connectionBytes;
+        requestStalledSeconds++;
         if (arrived - arrivedBefore >= PROGRESS_BYTES_MIN) {
             arrivedBefore = arrived;
-            passedOverSeconds = 0;
+            requestStalledSeconds = 0;
         }
         boolean hasStopped =
-                stoppedSeconds >= STOPPED_SECONDS || passedOverSeconds >= PASSED_OVER_SECONDS;
-        if (othersWait && hasStopped && memory.arriving().remove(this)) {
-            giveWay(arrived, Objects.requireNonNull(owner));
+                connectionStalledSeconds >= CONNECTION_STALL_SECONDS
+                        || requestStalledSeconds >= REQUEST_STALL_SECONDS;
+        if (othersWait && hasStopped && memory.arrivingRequests().remove(this)) {
+            giveUpReservation(arrived, Objects.requireNonNull(owner));
         }
     }
 
@@ -231,17 +232,17 @@ public final class ArrivingRequest extends Reservation {
      * Gives up the reservation of a stopped request, and charges only what has arrived. If there is
      * no room for that, the request is refused.
      */
-    private void giveWay(long arrived, Owner requestOwner) {
+    private void giveUpReservation(long arrived, Owner requestOwner) {
         if (memory.fitsStoppedRequest(arrived)) {
             isCovered = false;
             close();
             var _ = chargeUnreserved(arrived);
-            requestOwner.reclaimed();
+            requestOwner.onMemoryReclaimed();
             return;
         }
         // Refuse on the event loop, which may have completed the request and be executing it right
         // now.
-        requestOwner.later(() -> {
+        requestOwner.runLater(() -> {
             if (!isComplete && unreserved != ENDED) {
                 end();
                 String why = "but its client has stopped sending, and others wait";
@@ -254,7 +255,7 @@ public final class ArrivingRequest extends Reservation {
      * Stops checking whether the request keeps arriving. Call this when the call needs nothing more
      * from its client.
      */
-    public void arrived() {
+    public void markComplete() {
         isComplete = true;
         stopChecking();
     }
@@ -263,7 +264,7 @@ public final class ArrivingRequest extends Reservation {
      * Releases the unreserved bytes. Call this when the message is complete, and has left the
      * network's buffers.
      */
-    public void read() {
+    public void releaseUnreservedBytes() {
         releaseUnreserved(/* next= */ 0);
     }
 

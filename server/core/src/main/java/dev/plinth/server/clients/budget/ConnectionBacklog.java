@@ -5,15 +5,17 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Counts the bytes of the long watch messages, queued or sent, that the client of one connection
- * has not read yet. The watch streams of a keyspace wait here while their connection has too many.
- * Any thread.
+ * Counts the bytes of long watch messages that one connection's client has not read yet, whether
+ * they are queued or already sent. While the count is above a limit, a keyspace's watch streams on
+ * that connection register here and wait. Any thread.
  */
 public final class ConnectionBacklog {
     private final Set<Runnable> waiters = new LinkedHashSet<>();
     private long bytes;
 
-    /** The limit of the latest call of {@link #isWithin}, which applies to all waiters. */
+    /**
+     * The limit of the latest call of {@link #checkLimitOrAddWaiter}, which applies to all waiters.
+     */
     private long latestBytesMax;
 
     /**
@@ -23,7 +25,7 @@ public final class ConnectionBacklog {
      * @param waiter runs once, when the count has fallen to the limit that was last passed to this
      *     method
      */
-    public synchronized boolean isWithin(long bytesMax, Runnable waiter) {
+    public synchronized boolean checkLimitOrAddWaiter(long bytesMax, Runnable waiter) {
         latestBytesMax = bytesMax;
         if (bytes > bytesMax) {
             waiters.add(waiter);
@@ -31,7 +33,7 @@ public final class ConnectionBacklog {
         return bytes <= bytesMax;
     }
 
-    public synchronized void forget(Runnable waiter) {
+    public synchronized void removeWaiter(Runnable waiter) {
         waiters.remove(waiter);
     }
 

@@ -36,7 +36,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Two kinds of memory are outside the pools. The <i>backlog</i> is data that waits for slow
  * clients, mostly watch events. It makes the pool for responses smaller, by at most a quarter of
- * the budget. <i>Unreserved</i> bytes have arrived for requests that have no reservation.
+ * the budget. Long watch messages may use a second quarter, the <i>backlog reserve</i>.
+ * <i>Unreserved</i> bytes are unrelated to that: they have arrived for requests that have no
+ * reservation.
  *
  * <p>Charges are estimates of heap and network buffer memory. Any thread. A charge costs two atomic
  * additions, or nothing if there is no budget.
@@ -68,10 +70,10 @@ public final class MemoryBudget {
     private record Counts(AtomicLong chargedBytes, AtomicLong refusals) {}
 
     /** Requests and writes get a third of the budget, and responses the rest. */
-    private static final int INCOMING_PARTS = 3;
+    private static final int INCOMING_DIVISOR = 3;
 
     /** The backlog takes at most a quarter of the budget from responses. */
-    private static final int BACKLOG_PARTS = 4;
+    private static final int BACKLOG_DIVISOR = 4;
 
     /**
      * If streams wait this long for {@link #hasBacklogReserve}, the clients that hold the backlog
@@ -80,8 +82,8 @@ public final class MemoryBudget {
     private static final int STUCK_SECONDS = 5;
 
     /**
-     * A smaller budget {@linkplain #isTight is tight}. With this one, hundreds of requests can wait
-     * although each has sent 1 MiB.
+     * A budget below this size {@linkplain #isTight is tight}. A budget of this size can hold
+     * hundreds of waiting requests that have each sent 1 MiB.
      */
     private static final long AMPLE_BYTES = 512L << 20;
 
@@ -92,18 +94,18 @@ public final class MemoryBudget {
     private final MemoryQuota sharedQuota;
     private final long incomingBytesMax;
     private final LongSupplier leaseBytes;
-    private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
-    private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
-    private final Set<ArrivingRequest> arriving =
+    private final MemoryPool incoming = new MemoryPool(this::incomingCapacity, this::callBytesMax);
+    private final MemoryPool outgoing = new MemoryPool(this::outgoingCapacity, this::callBytesMax);
+    private final Set<ArrivingRequest> arrivingRequests =
             Collections.synchronizedSet(new LinkedHashSet<>());
-    private final PausedClientEvictor paused = new PausedClientEvictor(this);
+    private final PausedClientEvictor evictor = new PausedClientEvictor(this);
     private final Set<Runnable> backlogWaiters = ConcurrentHashMap.newKeySet();
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
-    private final AtomicLong backlog = new AtomicLong();
+    private final AtomicLong backlogBytes = new AtomicLong();
     private final AtomicLong watcherBytes = new AtomicLong();
-    private final AtomicLong unreserved = new AtomicLong();
+    private final AtomicLong unreservedBytes = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
-    private final AtomicBoolean isSecondPlanned = new AtomicBoolean();
+    private final AtomicBoolean isCheckScheduled = new AtomicBoolean();
     private volatile @Nullable ScheduledExecutorService timer;
 
     /**
@@ -155,7 +157,7 @@ public final class MemoryBudget {
             throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
         }
         this.limitBytes = limitBytes;
-        this.countedBacklogBytesMax = limitBytes / BACKLOG_PARTS;
+        this.countedBacklogBytesMax = limitBytes / BACKLOG_DIVISOR;
         this.quotas = quotas;
         this.incomingBytesMax = incomingBytesMax;
         this.leaseBytes = leaseBytes;
@@ -163,19 +165,21 @@ public final class MemoryBudget {
             counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
         }
         requestQuota =
-                quotas.of(Kind.REQUESTS).withTotal(() -> limitBytes).withUsage(this::heldBytes);
+                quotas.of(Kind.REQUESTS)
+                        .setTotalSource(() -> limitBytes)
+                        .setUsageSource(this::heldBytes);
         unreservedQuota =
                 quotas.of(Kind.UNRESERVED)
-                        .withTotal(() -> limitBytes - limitBytes / INCOMING_PARTS)
-                        .withUsage(unreserved::get);
+                        .setTotalSource(() -> limitBytes - limitBytes / INCOMING_DIVISOR)
+                        .setUsageSource(unreservedBytes::get);
         sharedQuota =
                 quotas.of(Kind.SHARED)
-                        .withTotal(() -> sharedBytes)
-                        .withUsage(() -> heldBytes() + lastingBytes());
+                        .setTotalSource(() -> sharedBytes)
+                        .setUsageSource(() -> heldBytes() + leaseAndWatcherBytes());
     }
 
     /** The bytes that calls have taken from both pools. */
-    public long takenBytes() {
+    public long takenFromPoolsBytes() {
         return incoming.takenBytes() + outgoing.takenBytes();
     }
 
@@ -184,7 +188,7 @@ public final class MemoryBudget {
      * the backlog.
      */
     private long heldBytes() {
-        return takenBytes() + Math.min(backlog.get(), countedBacklogBytesMax);
+        return takenFromPoolsBytes() + Math.min(backlogBytes.get(), countedBacklogBytesMax);
     }
 
     /**
@@ -196,13 +200,16 @@ public final class MemoryBudget {
      * allows any number of streams, and charges an event once for each stream that shares it. Its
      * whole backlog could therefore leave no memory to the keyspaces.
      */
-    public void showWholeBacklog() {
+    public void countWholeBacklog() {
         countedBacklogBytesMax = Long.MAX_VALUE;
-        refresh();
+        refreshQuotas();
     }
 
-    /** The memory of leases and watchers, which does not come back by waiting. */
-    private long lastingBytes() {
+    /**
+     * The memory of leases and watchers. Calls do not wait for it, because it may never be
+     * released.
+     */
+    private long leaseAndWatcherBytes() {
         return leaseBytes.getAsLong() + watcherBytes.get();
     }
 
@@ -210,7 +217,7 @@ public final class MemoryBudget {
      * Tells the quotas that this store's use has changed, so that the limits of all stores can
      * follow.
      */
-    private void refresh() {
+    private void refreshQuotas() {
         requestQuota.refresh();
         sharedQuota.refresh();
     }
@@ -262,15 +269,15 @@ public final class MemoryBudget {
     }
 
     public int waitingCalls() {
-        return incoming.waiting() + outgoing.waiting();
+        return incoming.waiterCount() + outgoing.waiterCount();
     }
 
     /**
-     * The most bytes that one call can get now: what leases, watchers and other stores leave of the
-     * budget.
+     * The most bytes that one call can get now, which is also the size of both pools together. It
+     * is the part of the budget that leases, watchers and other stores leave free.
      */
-    public long largestBytes() {
-        return roomOf(sharedQuota.limitBytes(), requestQuota.limitBytes());
+    public long callBytesMax() {
+        return bytesForPools(sharedQuota.limitBytes(), requestQuota.limitBytes());
     }
 
     /**
@@ -278,16 +285,16 @@ public final class MemoryBudget {
      * may wait for that much.
      */
     long attainableBytes() {
-        return roomOf(sharedQuota.maxBytes(), requestQuota.maxBytes());
+        return bytesForPools(sharedQuota.limitBytesIfAlone(), requestQuota.limitBytesIfAlone());
     }
 
     /**
      * The bytes that both pools can have together, given the limits of the shared quota and of the
      * quota for requests.
      */
-    private long roomOf(long sharedBytes, long requestBytes) {
+    private long bytesForPools(long sharedBytes, long requestBytes) {
         return Math.min(
-                Math.max(sharedBytes - lastingBytes(), bytesKeptForRequests(sharedBytes)),
+                Math.max(sharedBytes - leaseAndWatcherBytes(), bytesKeptForRequests(sharedBytes)),
                 requestBytes);
     }
 
@@ -296,13 +303,13 @@ public final class MemoryBudget {
         return Math.min(MemoryPlan.REQUEST_BYTES_MIN, Math.min(limitBytes, sharedBytes) / 2);
     }
 
-    private long incomingBytes() {
-        return Math.min(largestBytes() / INCOMING_PARTS, incomingBytesMax);
+    private long incomingCapacity() {
+        return Math.min(callBytesMax() / INCOMING_DIVISOR, incomingBytesMax);
     }
 
-    private long outgoingBytes() {
-        long all = largestBytes();
-        return all - incomingBytes() - Math.min(backlog.get(), all / BACKLOG_PARTS);
+    private long outgoingCapacity() {
+        long all = callBytesMax();
+        return all - incomingCapacity() - Math.min(backlogBytes.get(), all / BACKLOG_DIVISOR);
     }
 
     MemoryPool poolOf(Use use) {
@@ -313,9 +320,9 @@ public final class MemoryBudget {
      * Adds {@code bytes}, which may be negative, to {@link #chargedBytes}, and updates the quotas.
      * It takes nothing from a pool.
      */
-    void count(Use use, long bytes) {
+    void addCharged(Use use, long bytes) {
         countsOf(use).chargedBytes().addAndGet(bytes);
-        refresh();
+        refreshQuotas();
     }
 
     /** Counts a refusal, and returns its error. */
@@ -327,21 +334,21 @@ public final class MemoryBudget {
                 "memory budget exceeded: " + use.label() + " of " + bytes + " bytes, " + why);
     }
 
-    /** The requests that have their memory, and whose clients have not sent all of them yet. */
-    Set<ArrivingRequest> arriving() {
-        return arriving;
+    /** The requests that have their memory, but have not arrived completely yet. */
+    Set<ArrivingRequest> arrivingRequests() {
+        return arrivingRequests;
     }
 
     /** The evictor that takes memory back from clients that have stopped reading. */
-    PausedClientEvictor paused() {
-        return paused;
+    PausedClientEvictor evictor() {
+        return evictor;
     }
 
     /**
      * Sets the timer that calls {@link #secondPassed}. It does so only while a request is arriving,
      * a call or stream is waiting, or a response is unread.
      */
-    public void countSecondsOn(ScheduledExecutorService newTimer) {
+    public void setTimer(ScheduledExecutorService newTimer) {
         timer = newTimer;
     }
 
@@ -349,44 +356,45 @@ public final class MemoryBudget {
      * Schedules the next {@link #secondPassed}, unless it is scheduled already. Call this when a
      * request begins to arrive, a call begins to wait, or a response is sent.
      */
-    void planSecond() {
-        ScheduledExecutorService present = timer;
-        if (present != null
-                && !isSecondPlanned.get()
-                && isSecondPlanned.compareAndSet(false, true)) {
+    void scheduleCheck() {
+        ScheduledExecutorService currentTimer = timer;
+        if (currentTimer != null
+                && !isCheckScheduled.get()
+                && isCheckScheduled.compareAndSet(false, true)) {
             try {
-                var _ = present.schedule(this::plannedSecondPassed, 1, TimeUnit.SECONDS);
+                var _ = currentTimer.schedule(this::runScheduledCheck, 1, TimeUnit.SECONDS);
             } catch (RejectedExecutionException _) {
                 // The member is stopping.
             }
         }
     }
 
-    private void plannedSecondPassed() {
+    private void runScheduledCheck() {
         try {
             secondPassed();
         } finally {
-            isSecondPlanned.set(false);
-            if (!arriving.isEmpty()
+            isCheckScheduled.set(false);
+            if (!arrivingRequests.isEmpty()
                     || waitingCalls() > 0
                     || !backlogWaiters.isEmpty()
-                    || paused.hasHolders()) {
-                planSecond();
+                    || evictor.hasHolders()) {
+                scheduleCheck();
             }
         }
     }
 
     /**
-     * Takes memory back from clients that have stopped sending or reading, and ends hopeless waits.
-     * Call this once a second, so that no call waits for ever. One thread at a time.
+     * Takes memory back from clients that have stopped sending or reading, and refuses calls that
+     * have waited too long. Call this once a second, so that no call waits for ever. One thread at
+     * a time.
      */
     public void secondPassed() {
-        for (ArrivingRequest request : List.copyOf(arriving)) {
-            request.secondPassed(incoming.waiting() > 0);
+        for (ArrivingRequest request : List.copyOf(arrivingRequests)) {
+            request.checkProgress(incoming.waiterCount() > 0);
         }
         incoming.secondPassed();
         outgoing.secondPassed();
-        paused.secondPassed();
+        evictor.secondPassed();
         if (waitingCalls() > 0) {
             reportShortage();
         }
@@ -399,8 +407,8 @@ public final class MemoryBudget {
 
     /**
      * Charges a log entry, without waiting: the entry is in memory already, so waiting would save
-     * nothing. A refusal is rare, because requests have waited for a much smaller pool before they
-     * arrived.
+     * nothing. A refusal is rare, because the write's request has already had to fit into the
+     * incoming pool, which is much smaller than this limit.
      *
      * @throws RefusedException if writes alone would exceed the budget
      */
@@ -408,11 +416,11 @@ public final class MemoryBudget {
         if (!isBounded()) {
             return;
         }
-        long others = chargedBytes(Use.WRITES);
+        long otherWritesBytes = chargedBytes(Use.WRITES);
         // A write that is alone may use the whole budget, whatever other stores hold.
-        long bytesMax = others == 0 ? limitBytes : requestQuota.limitBytes();
-        if (bytes > bytesMax - others) {
-            throw refusal(Use.WRITES, bytes, others + " of " + bytesMax + " in use");
+        long bytesMax = otherWritesBytes == 0 ? limitBytes : requestQuota.limitBytes();
+        if (bytes > bytesMax - otherWritesBytes) {
+            throw refusal(Use.WRITES, bytes, otherWritesBytes + " of " + bytesMax + " in use");
         }
         addToWrite(bytes);
     }
@@ -424,14 +432,14 @@ public final class MemoryBudget {
     public void addToWrite(long bytes) {
         if (isBounded()) {
             incoming.take(bytes);
-            count(Use.WRITES, bytes);
+            addCharged(Use.WRITES, bytes);
         }
     }
 
     public void releaseWrite(long bytes) {
         if (isBounded()) {
-            incoming.give(bytes);
-            count(Use.WRITES, -bytes);
+            incoming.giveBack(bytes);
+            addCharged(Use.WRITES, -bytes);
         }
     }
 
@@ -445,18 +453,18 @@ public final class MemoryBudget {
             return;
         }
         long sharedBytes = sharedQuota.limitBytes();
-        long used = lastingBytes();
+        long used = leaseAndWatcherBytes();
         if (bytes > sharedBytes - used - bytesKeptForRequests(sharedBytes)) {
             throw refusal(Use.WATCHES, bytes, "but watchers and leases take " + used + " already");
         }
         watcherBytes.addAndGet(bytes);
-        count(Use.WATCHES, bytes);
+        addCharged(Use.WATCHES, bytes);
     }
 
     public void releaseWatcher(long bytes) {
         if (isBounded()) {
             watcherBytes.addAndGet(-bytes);
-            count(Use.WATCHES, -bytes);
+            addCharged(Use.WATCHES, -bytes);
         }
     }
 
@@ -467,8 +475,8 @@ public final class MemoryBudget {
      * @return whether all such bytes are still within two thirds of the budget
      */
     boolean chargeUnreserved(long bytes) {
-        count(Use.REQUESTS, bytes);
-        unreserved.addAndGet(bytes);
+        addCharged(Use.REQUESTS, bytes);
+        unreservedBytes.addAndGet(bytes);
         unreservedQuota.refresh();
         return fitsUnreserved(/* moreBytes= */ 0);
     }
@@ -477,7 +485,7 @@ public final class MemoryBudget {
      * Whether the unreserved bytes would stay within their limit after adding {@code moreBytes}.
      */
     boolean fitsUnreserved(long moreBytes) {
-        return unreserved.get() + moreBytes <= unreservedQuota.limitBytes();
+        return unreservedBytes.get() + moreBytes <= unreservedQuota.limitBytes();
     }
 
     /**
@@ -485,7 +493,7 @@ public final class MemoryBudget {
      * unreserved bytes. The other half is for requests that wait.
      */
     boolean fitsStoppedRequest(long bytes) {
-        return unreserved.get() + bytes <= unreservedQuota.limitBytes() / 2;
+        return unreservedBytes.get() + bytes <= unreservedQuota.limitBytes() / 2;
     }
 
     /**
@@ -494,10 +502,10 @@ public final class MemoryBudget {
      * quarter.
      */
     public boolean tryChargeBacklog(Use use, long bytes) {
-        long all = largestBytes();
+        long all = callBytesMax();
         if (isBounded()
-                && backlog.get() + bytes
-                        > Math.min(all / BACKLOG_PARTS, all - outgoing.takenBytes())) {
+                && backlogBytes.get() + bytes
+                        > Math.min(all / BACKLOG_DIVISOR, all - outgoing.takenBytes())) {
             countsOf(use).refusals().incrementAndGet();
             return false;
         }
@@ -510,7 +518,7 @@ public final class MemoryBudget {
      * of the whole budget.
      */
     public boolean fitsBacklog(long bytes) {
-        return !isBounded() || backlog.get() + bytes <= largestBytes() - outgoing.takenBytes();
+        return !isBounded() || backlogBytes.get() + bytes <= callBytesMax() - outgoing.takenBytes();
     }
 
     /**
@@ -521,8 +529,8 @@ public final class MemoryBudget {
      */
     public void chargeBacklog(Use use, long bytes) {
         if (isBounded()) {
-            backlog.addAndGet(bytes);
-            count(use, bytes);
+            backlogBytes.addAndGet(bytes);
+            addCharged(use, bytes);
         }
     }
 
@@ -549,10 +557,10 @@ public final class MemoryBudget {
     }
 
     /**
-     * Whether a keyspace's client may get a long watch message although the backlog exceeds its
-     * quarter of the budget. That is so while the backlog is within half of the budget. The
-     * <i>reserve</i> is the room between the quarter and the half. The queues of slow clients
-     * cannot fill it, because they stop at the quarter.
+     * Whether the backlog reserve has room, which means that the backlog is within half of the
+     * budget. A keyspace's client may then get a long watch message although the backlog exceeds
+     * its usual quarter. The queues of slow clients cannot fill the reserve, because they stop at
+     * that quarter.
      *
      * @param waiter after a result of false, runs once when the reserve has room again or {@link
      *     #isReserveStuck} is true; must not take long
@@ -562,7 +570,7 @@ public final class MemoryBudget {
             return true;
         }
         backlogWaiters.add(waiter);
-        planSecond();
+        scheduleCheck();
         reportShortage();
         // Check again, because another thread may have released backlog before the waiter was
         // added.
@@ -579,6 +587,6 @@ public final class MemoryBudget {
     }
 
     private boolean isBacklogBelowHalf() {
-        return backlog.get() <= largestBytes() / 2;
+        return backlogBytes.get() <= callBytesMax() / 2;
     }
 }

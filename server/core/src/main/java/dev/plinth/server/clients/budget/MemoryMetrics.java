@@ -17,10 +17,9 @@ public final class MemoryMetrics {
     /**
      * Adds the metrics to the registry.
      *
-     * @param droppedWrites how many writes this member has dropped that other members had forwarded
-     *     to it
+     * @param droppedWrites how many forwarded writes from other members this member has dropped
      */
-    public void register(MemoryBudget budget, StoreMemory stored, LongSupplier droppedWrites) {
+    public void register(MemoryBudget budget, StoreMemory storeMemory, LongSupplier droppedWrites) {
         metrics.gauge(
                 "plinth_memory_budget_bytes",
                 "Memory budget for all requests together; 0 means no limit.",
@@ -40,7 +39,7 @@ public final class MemoryMetrics {
                 "use",
                 () -> {
                     Map<String, Double> refusals = perUse(budget::refusals);
-                    refusals.putAll(perPart(stored, StoreMemory.Part::refusals));
+                    refusals.putAll(perPart(storeMemory, StoreMemory.Part::refusals));
                     refusals.put("forwarded", (double) droppedWrites.getAsLong());
                     return refusals;
                 });
@@ -48,18 +47,18 @@ public final class MemoryMetrics {
                 "plinth_memory_stored_bytes",
                 "Memory that the key index and the leases take.",
                 "use",
-                () -> perPart(stored, StoreMemory.Part::usedBytes));
+                () -> perPart(storeMemory, StoreMemory.Part::usedBytes));
         metrics.gauges(
                 "plinth_memory_stored_limit_bytes",
                 "Size of the key index or the leases at which writes are refused; 0 means no limit.",
                 "use",
-                () -> perPart(stored, StoreMemory.Part::limitBytes));
+                () -> perPart(storeMemory, StoreMemory.Part::limitBytes));
     }
 
     private static Map<String, Double> perPart(
-            StoreMemory stored, ToDoubleFunction<StoreMemory.Part> value) {
+            StoreMemory storeMemory, ToDoubleFunction<StoreMemory.Part> value) {
         Map<String, Double> values = new LinkedHashMap<>();
-        stored.parts().forEach(part -> values.put(part.label(), value.applyAsDouble(part)));
+        storeMemory.parts().forEach(part -> values.put(part.label(), value.applyAsDouble(part)));
         return values;
     }
 

@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
  * Takes the memory for responses back from clients that have stopped reading, when other calls need
  * it. A client can pause or vanish, and its connection may then stay open for hours.
  *
- * <p>The member cannot see a client read. It sees the client take a large amount at once whenever
- * the flow-control window reopens, and nothing in between. So after each such amount, the client
- * gets as much time as a slow reader would need to consume it. Only after that time does the client
- * count as paused.
+ * <p>The member cannot see a client read. It only sees the client take a burst of bytes whenever
+ * the flow-control window reopens, and nothing in between. So after each burst, the client gets as
+ * much time as a slow reader would need to consume it. Only after that time does the client count
+ * as paused.
  *
  * <p>A paused call is left alone as long as it harms nobody. This class ends paused calls only
  * while another call has waited for a whole second. It ends the oldest first, and only those whose
@@ -82,10 +82,10 @@ final class PausedClientEvictor {
             // each other, see no progress, and count a pause.
             if (!holder.isCheckQueued) {
                 holder.isCheckQueued = true;
-                holder.call.later(holder::check);
+                holder.call.runLater(holder::check);
             }
         }
-        endNext();
+        evictNext();
     }
 
     private synchronized List<Holder> all() {
@@ -96,22 +96,23 @@ final class PausedClientEvictor {
      * Ends the next paused call whose memory is needed, on that call's loop. Calls end one after
      * the other, because each end changes who waits and for how much.
      */
-    private void endNext() {
-        Holder next = nextToEnd();
-        if (next != null && !next.isEndQueued) {
-            next.isEndQueued = true;
-            next.call.later(next::endIfStillNeeded);
+    private void evictNext() {
+        Holder next = nextToEvict();
+        if (next != null && !next.isEvictionQueued) {
+            next.isEvictionQueued = true;
+            next.call.runLater(next::evictIfStillNeeded);
         }
     }
 
-    private @Nullable Holder nextToEnd() {
-        if (memory.poolOf(Use.READS).waiting() == 0) {
+    private @Nullable Holder nextToEvict() {
+        if (memory.poolOf(Use.READS).waiterCount() == 0) {
             return null;
         }
         List<Holder> paused = all().stream().filter(Holder::hasPaused).toList();
-        long[] amounts = paused.stream().mapToLong(one -> one.reservation.heldBytes()).toArray();
-        // The pool chooses the first of the amounts that its next waiter needs, or -1 for none.
-        int index = memory.poolOf(Use.READS).firstNeededOf(amounts);
+        long[] heldBytes = paused.stream().mapToLong(one -> one.reservation.heldBytes()).toArray();
+        // The pool returns the index of the first paused call whose memory its next waiter needs,
+        // or -1 for none.
+        int index = memory.poolOf(Use.READS).indexToReclaim(heldBytes);
         return index < 0 ? null : paused.get(index);
     }
 
@@ -121,8 +122,8 @@ final class PausedClientEvictor {
         private final Call call;
 
         /**
-         * The call's {@link Call#takenBytes} at the previous check. The first value makes the first
-         * check count as progress.
+         * The call's {@link Call#sendProgressBytes} at the previous check. The initial value makes
+         * the first check count as progress.
          */
         private long takenBefore = -PROGRESS_BYTES_MIN;
 
@@ -131,7 +132,7 @@ final class PausedClientEvictor {
 
         private volatile int pausedSeconds;
         private volatile boolean isCheckQueued;
-        private volatile boolean isEndQueued;
+        private volatile boolean isEvictionQueued;
 
         Holder(Reservation reservation, Call call) {
             this.reservation = reservation;
@@ -160,12 +161,13 @@ final class PausedClientEvictor {
          * the client has kept up, and then resets {@link #pausedSeconds}.
          */
         private boolean noteProgress() {
-            long taken = call.takenBytes();
+            long taken = call.sendProgressBytes();
             // The counter can also fall, because it includes the bytes of other calls only while
             // this call waits for its turn on the connection.
             long bytes = Math.abs(taken - takenBefore);
-            // The first amount only fills the window, which reopens when half of it has been read.
-            earn(takenBefore <= 0 ? bytes / 2 : bytes);
+            // The first burst counts half: it only fills the window, which reopens when half of it
+            // has been read.
+            grantReadingTime(takenBefore <= 0 ? bytes / 2 : bytes);
             takenBefore = taken;
             // A call that is ready for more waits for the server, not for its client.
             boolean keepsUp = call.isReady() || bytes >= PROGRESS_BYTES_MIN;
@@ -176,21 +178,21 @@ final class PausedClientEvictor {
         }
 
         /** Gives the client the time in which a slow reader would consume these bytes. */
-        private void earn(long bytes) {
+        private void grantReadingTime(long bytes) {
             unreadBytes = Math.min(unreadBytes + bytes, UNREAD_BYTES_MAX);
         }
 
-        void endIfStillNeeded() {
-            isEndQueued = false;
-            if (!noteProgress() && equals(nextToEnd())) {
+        void evictIfStillNeeded() {
+            isEvictionQueued = false;
+            if (!noteProgress() && equals(nextToEvict())) {
                 String why = "but its client has stopped reading, and others wait";
                 long bytes = reservation.heldBytes();
                 call.evict(ErrorMapping.status(memory.refusal(Use.READS, bytes, why)));
-                // Free the memory now, before the call has ended, so that endNext sees who still
+                // Free the memory now, before the call has ended, so that evictNext sees who still
                 // waits.
                 reservation.close();
             }
-            endNext();
+            evictNext();
         }
     }
 }

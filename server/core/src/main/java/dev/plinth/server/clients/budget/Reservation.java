@@ -25,11 +25,12 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private static final long CLOSED = -1;
 
     /**
-     * Overcommitted bytes, which a call takes beyond its pool, are limited together with the
-     * budget's <i>unreserved</i> bytes, which are network buffers of requests without a
-     * reservation. That limit is two thirds of the budget, for all stores together. Overcommitted
-     * bytes are on the heap, so each counts this many times. They then stay below a quarter of the
-     * budget.
+     * The factor by which overcommitted bytes, which a call takes beyond its pool, are multiplied.
+     *
+     * <p>They count against the limit for <i>unreserved</i> bytes, which are otherwise the network
+     * buffers of requests without a reservation. That limit is two thirds of the budget, for all
+     * stores together. Overcommitted bytes weigh more because they are on the heap. With this
+     * weight, they stay below a quarter of the budget.
      */
     private static final int OVERCOMMIT_WEIGHT = 3;
 
@@ -42,8 +43,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private volatile long overcommitted;
     private volatile @Nullable Wait latestWait;
 
-    /** Whether {@link #dependsOn} has registered this reservation with the evictor. */
-    private volatile boolean dependsOnClient;
+    /** Whether {@link #holdUntilRead} has registered this reservation with the evictor. */
+    private volatile boolean isEvictable;
 
     public Reservation(MemoryBudget memory, Use use) {
         this.memory = memory;
@@ -51,8 +52,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Tries to hold at least {@code bytes}, without waiting. If that fails, it returns false, and
-     * has also given back what it held before.
+     * Tries to hold at least {@code bytes}, without waiting. If this returns false, the reservation
+     * holds nothing from the pool, not even its previous amount.
      */
     public boolean tryAcquire(long bytes) {
         if (!memory.isBounded() || bytes <= held) {
@@ -116,21 +117,21 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
      */
     public void acquireArrived(long bytes) throws RefusedException {
         if (!tryOvercommitTo(bytes)) {
-            throw tooManyWait(bytes);
+            throw tooManyWaitingError(bytes);
         }
     }
 
     /**
-     * Holds an amount that somebody else was charged for until now, even if it does not fit. The
-     * other holder must release its own charge.
+     * Takes over bytes from another holder, even if they do not fit into the pool. The other holder
+     * must release its own charge.
      */
-    public void takeOver(long bytes) {
+    public void adopt(long bytes) {
         memory.poolOf(use).take(bytes);
         replaceWith(bytes);
     }
 
     /** Counts a refusal because the store has too many unreserved bytes, and returns its error. */
-    final RefusedException tooManyWait(long bytes) {
+    final RefusedException tooManyWaitingError(long bytes) {
         return memory.refusal(use, bytes, "but too many wait already");
     }
 
@@ -142,12 +143,12 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     /** Sets how many bytes are held beyond the pool. */
     private void setOvercommitted(long bytes) {
         if (bytes != overcommitted) {
-            long more = bytes - OVERCOMMITTED.getAndSet(this, bytes);
-            var _ = memory.chargeUnreserved(OVERCOMMIT_WEIGHT * more);
-            // That has counted the weighted bytes as REQUESTS in the metrics. Replace them with the
-            // real bytes, under this reservation's use.
-            memory.count(Use.REQUESTS, -OVERCOMMIT_WEIGHT * more);
-            memory.count(use, more);
+            long deltaBytes = bytes - OVERCOMMITTED.getAndSet(this, bytes);
+            var _ = memory.chargeUnreserved(OVERCOMMIT_WEIGHT * deltaBytes);
+            // chargeUnreserved has counted the weighted bytes as REQUESTS in the metrics. Replace
+            // them with the real bytes, under this reservation's use.
+            memory.addCharged(Use.REQUESTS, -OVERCOMMIT_WEIGHT * deltaBytes);
+            memory.addCharged(use, deltaBytes);
         }
     }
 
@@ -161,11 +162,11 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
             throws RefusedException {
         long largest = memory.attainableBytes();
         if (bytes > largest) {
-            throw memory.refusal(Use.READS, bytes, tooMuch(largest, remedy.apply(largest)));
+            throw memory.refusal(Use.READS, bytes, tooLargeReason(largest, remedy.apply(largest)));
         }
     }
 
-    private static String tooMuch(long largestBytes, String remedy) {
+    private static String tooLargeReason(long largestBytes, String remedy) {
         return "but a call gets at most " + largestBytes + "; " + remedy;
     }
 
@@ -176,14 +177,14 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     public void await(long bytes, Runnable granted, Consumer<RefusedException> refused) {
         long largest = memory.attainableBytes();
         if (bytes > largest) {
-            String why = tooMuch(largest, "ask for less at a time");
+            String why = tooLargeReason(largest, "ask for less at a time");
             refused.accept(memory.refusal(use, bytes, why));
             return;
         }
         Wait wait = new Wait(bytes, granted, refused);
         latestWait = wait;
-        memory.poolOf(use).await(wait);
-        memory.planSecond();
+        memory.poolOf(use).enqueue(wait);
+        memory.scheduleCheck();
         if (held == CLOSED) {
             memory.poolOf(use).cancel(wait);
         }
@@ -211,13 +212,13 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
      * If that client stops reading while other calls wait, its call ends; see {@link
      * PausedClientEvictor}.
      */
-    public void dependsOn(Call call) {
-        if (memory.isBounded() && !dependsOnClient) {
-            dependsOnClient = true;
-            memory.paused().add(this, call);
-            memory.planSecond();
+    public void holdUntilRead(Call call) {
+        if (memory.isBounded() && !isEvictable) {
+            isEvictable = true;
+            memory.evictor().add(this, call);
+            memory.scheduleCheck();
             if (held == CLOSED) {
-                memory.paused().remove(this);
+                memory.evictor().remove(this);
             }
         }
     }
@@ -225,8 +226,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     /** Gives back what is held beyond this amount. */
     public void shrinkTo(long bytes) {
         if (bytes < held) {
-            // The pool only takes back whole amounts, so take the smaller one, and give back the
-            // old one.
+            // The pool cannot take back a part of an amount. So take the smaller amount, and give
+            // back all of the old one.
             memory.poolOf(use).take(bytes);
             replaceWith(bytes);
         }
@@ -240,28 +241,28 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         if (bytes == 0 && held == 0) {
             return;
         }
-        memory.count(use, bytes);
+        memory.addCharged(use, bytes);
         long before;
         do {
             before = held;
         } while (before != CLOSED && !HELD.compareAndSet(this, before, bytes));
-        give(before == CLOSED ? bytes : before);
+        giveBack(before == CLOSED ? bytes : before);
     }
 
-    private void give(long bytes) {
+    private void giveBack(long bytes) {
         if (bytes > 0) {
-            memory.poolOf(use).give(bytes);
-            memory.count(use, -bytes);
+            memory.poolOf(use).giveBack(bytes);
+            memory.addCharged(use, -bytes);
         }
     }
 
     /** Gives everything back, also what is granted later, and stops waiting. */
     @Override
     public void close() {
-        give(HELD.getAndSet(this, CLOSED));
+        giveBack(HELD.getAndSet(this, CLOSED));
         setOvercommitted(0);
-        if (dependsOnClient) {
-            memory.paused().remove(this);
+        if (isEvictable) {
+            memory.evictor().remove(this);
         }
         Wait wait = latestWait;
         if (wait != null) {

@@ -8,26 +8,26 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A little memory that is set aside for the health checks and compactions of a keyspace whose open
- * calls have reached their limit. Only a call's request shows whether it is one of these. Until
- * that request arrives, the call's slot is provisional, and a newer call may take it. So clients
- * that send no request cannot occupy the capacity. Any thread.
+ * A little memory that lets health checks and compactions run even if a keyspace's open calls have
+ * reached their limit. Whether a call is of that kind shows only when its request arrives. Until
+ * then, the call's slot is <em>provisional</em>, and a newer call may take it. So clients that send
+ * no request cannot occupy the capacity. Any thread.
  */
 public final class ReservedCapacity {
     /** The slot of one call. */
     public static final class Slot {
         private final long bytes;
-        private final Runnable displaced;
+        private final Runnable onDisplaced;
 
         /**
-         * Whether {@link ReservedCapacity#keep} has made the slot permanent. Guarded by the lock of
-         * the capacity.
+         * Whether {@link ReservedCapacity#makePermanent} has made the slot permanent. Guarded by
+         * the lock of the capacity.
          */
-        private boolean isKept;
+        private boolean isPermanent;
 
-        private Slot(long bytes, Runnable displaced) {
+        private Slot(long bytes, Runnable onDisplaced) {
             this.bytes = bytes;
-            this.displaced = displaced;
+            this.onDisplaced = onDisplaced;
         }
     }
 
@@ -36,7 +36,7 @@ public final class ReservedCapacity {
     // Guarded by this. The oldest slot comes first.
     private final SequencedSet<Slot> provisional = new LinkedHashSet<>();
     private long provisionalBytes;
-    private long keptBytes;
+    private long permanentBytes;
 
     public ReservedCapacity(LongSupplier limitBytes) {
         this.limitBytes = limitBytes;
@@ -46,48 +46,48 @@ public final class ReservedCapacity {
      * Takes a provisional slot, and displaces the oldest provisional slots if that is needed to
      * make room.
      *
-     * @param displaced runs on any thread if a newer call takes the slot; must not block
+     * @param onDisplaced runs on any thread if a newer call takes the slot; must not block
      * @return null if the permanent slots leave no room
      */
-    public @Nullable Slot enter(long bytes, Runnable displaced) {
+    public @Nullable Slot tryTakeSlot(long bytes, Runnable onDisplaced) {
         long limit = limitBytes.getAsLong();
-        Slot slot = new Slot(bytes, displaced);
+        Slot slot = new Slot(bytes, onDisplaced);
         List<Slot> lost = new ArrayList<>();
         synchronized (this) {
-            if (keptBytes + bytes > limit) {
+            if (permanentBytes + bytes > limit) {
                 return null;
             }
-            while (keptBytes + provisionalBytes + bytes > limit) {
+            while (permanentBytes + provisionalBytes + bytes > limit) {
                 lost.add(provisional.getFirst());
-                leave(lost.getLast());
+                release(lost.getLast());
             }
             provisional.add(slot);
             provisionalBytes += bytes;
         }
-        lost.forEach(each -> each.displaced.run());
+        lost.forEach(each -> each.onDisplaced.run());
         return slot;
     }
 
     /**
-     * Makes a provisional slot permanent, until {@link #leave}. Returns false if a newer call has
+     * Makes a provisional slot permanent, until {@link #release}. Returns false if a newer call has
      * taken it already.
      */
-    public synchronized boolean keep(Slot slot) {
+    public synchronized boolean makePermanent(Slot slot) {
         if (provisional.remove(slot)) {
             provisionalBytes -= slot.bytes;
-            keptBytes += slot.bytes;
-            slot.isKept = true;
+            permanentBytes += slot.bytes;
+            slot.isPermanent = true;
         }
-        return slot.isKept;
+        return slot.isPermanent;
     }
 
     /** Frees a slot. Does nothing if a newer call has taken it, or it is free already. */
-    public synchronized void leave(Slot slot) {
+    public synchronized void release(Slot slot) {
         if (provisional.remove(slot)) {
             provisionalBytes -= slot.bytes;
-        } else if (slot.isKept) {
-            slot.isKept = false;
-            keptBytes -= slot.bytes;
+        } else if (slot.isPermanent) {
+            slot.isPermanent = false;
+            permanentBytes -= slot.bytes;
         }
     }
 }

@@ -20,9 +20,11 @@ import java.util.function.Predicate;
  * Limits what a member keeps in memory for its data: the key index, and the leases with their keys.
  * Both can outgrow a small member long before the database reaches its quota. The member would be
  * killed for lack of memory, and killed again at each start. So while the index or the leases are
- * full, the member refuses those writes of its own clients that would add to them. Entries of the
- * log are always applied. This class also refuses puts while other stores need the rest of the
- * disk.
+ * full, the member refuses its own clients' writes if they would add to them. Entries of the log
+ * are always applied.
+ *
+ * <p>This class also refuses puts while the member's other stores (the main store and the
+ * keyspaces) need the rest of the disk.
  *
  * <p>Any thread. While there is room, a check reads two counters.
  */
@@ -33,31 +35,34 @@ public final class StoreMemory {
         private final String errorFormat;
         private final LongSupplier usedBytes;
 
-        /** The total is never below this, so a smaller use needs no call of {@link #findTotal}. */
-        private final long limitBytesMin;
+        /**
+         * A lower bound for the limit of the process. Below it, the slow {@link
+         * #computeProcessLimit} is not needed.
+         */
+        private final long processLimitBytesMin;
 
         /** Returns the limit for all stores of the process together. May be slow. */
-        private final LongSupplier findTotal;
+        private final LongSupplier computeProcessLimit;
 
         private final MemoryQuota quota;
         private final AtomicLong refusals = new AtomicLong();
 
-        /** The result of {@link #findTotal}; -1 until it is first needed. */
-        private volatile long totalBytes = -1;
+        /** The result of {@link #computeProcessLimit}; -1 until it is first needed. */
+        private volatile long processLimitBytes = -1;
 
         private Part(
                 String label,
                 String errorFormat,
                 LongSupplier usedBytes,
-                long limitBytesMin,
-                LongSupplier findTotal,
+                long processLimitBytesMin,
+                LongSupplier computeProcessLimit,
                 MemoryQuota quota) {
             this.label = label;
             this.errorFormat = errorFormat;
             this.usedBytes = usedBytes;
-            this.limitBytesMin = limitBytesMin;
-            this.findTotal = findTotal;
-            this.quota = quota.withTotal(this::totalBytes);
+            this.processLimitBytesMin = processLimitBytesMin;
+            this.computeProcessLimit = computeProcessLimit;
+            this.quota = quota.setTotalSource(this::processLimitBytes);
         }
 
         public String label() {
@@ -73,11 +78,11 @@ public final class StoreMemory {
             return quota.limitBytes();
         }
 
-        private long totalBytes() {
-            if (totalBytes < 0) {
-                totalBytes = findTotal.getAsLong();
+        private long processLimitBytes() {
+            if (processLimitBytes < 0) {
+                processLimitBytes = computeProcessLimit.getAsLong();
             }
-            return totalBytes;
+            return processLimitBytes;
         }
 
         /** How many writes were refused because this part was full. */
@@ -87,7 +92,7 @@ public final class StoreMemory {
 
         private boolean isFull() {
             long used = usedBytes();
-            if (used < limitBytesMin && !quota.isShared()) {
+            if (used < processLimitBytesMin && !quota.isShared()) {
                 return false;
             }
             quota.refresh();
@@ -124,10 +129,11 @@ public final class StoreMemory {
                         store::indexUsedBytes,
                         indexBytesMin,
                         indexBytes,
-                        // Other stores cannot reuse this index's free blocks. The plan allows as
-                        // many free bytes as used ones, so at least half of all its memory counts.
+                        // Other stores cannot reuse this index's free blocks, and the memory plan
+                        // allows for only as many free bytes as used ones. So if more than half of
+                        // the index's memory is free, report half of it as used.
                         quotas.of(Kind.INDEX)
-                                .withUsage(() ->
+                                .setUsageSource(() ->
                                         Math.max(
                                                 store.indexUsedBytes(),
                                                 store.indexMemoryBytes() / 2)));
@@ -137,9 +143,9 @@ public final class StoreMemory {
                         "memory budget exceeded: leases and their keys take %d of %d bytes; revoke"
                                 + " leases, or give the member a larger heap",
                         store.lessor()::heapBytes,
-                        /* limitBytesMin= */ 0,
+                        /* processLimitBytesMin= */ 0,
                         () -> leaseBytes,
-                        quotas.of(Kind.LEASES).withUsage(store.lessor()::heapBytes));
+                        quotas.of(Kind.LEASES).setUsageSource(store.lessor()::heapBytes));
     }
 
     /**
@@ -230,8 +236,8 @@ public final class StoreMemory {
      * Whether this member has refused a leader's snapshot for lack of disk space, and the store has
      * not reached that snapshot's index since.
      */
-    public boolean lacksSnapshot(long appliedIndex) {
-        return quotas.disk().lacksSnapshot(appliedIndex);
+    public boolean isBehindRefusedSnapshot(long appliedIndex) {
+        return quotas.disk().isBehindRefusedSnapshot(appliedIndex);
     }
 
     /** Whether new leases, and puts with a lease, are refused. */

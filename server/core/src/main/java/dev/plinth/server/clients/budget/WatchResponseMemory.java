@@ -7,17 +7,19 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory of one long watch response, from before it is copied until its client has read it. If
- * there is room, it is charged to the budget's <i>backlog</i>, which is the memory for data that
- * waits for slow clients, so that events do not wait behind lists. Otherwise it waits for a {@link
- * Reservation}, like the response of a range. Any thread.
+ * Accounts for the memory of one long watch response, from before the response is copied until its
+ * client has read it. Thread-safe.
+ *
+ * <p>The budget's <i>backlog</i> is the memory for data that waits for slow clients. If the backlog
+ * has room, the response is charged to it, so that events do not wait behind large ranges.
+ * Otherwise the response waits for a {@link Reservation}, as a range's response does.
  */
 public final class WatchResponseMemory implements AutoCloseable {
     /**
      * A longer response never counts as backlog. Concurrent charges can exceed the backlog's limit,
      * which is harmless only for small amounts.
      */
-    private static final long BACKLOG_BYTES_MAX = 8L << 20;
+    private static final long BACKLOG_RESPONSE_BYTES_MAX = 8L << 20;
 
     private final MemoryBudget memory;
     private final Reservation reservation;
@@ -31,7 +33,7 @@ public final class WatchResponseMemory implements AutoCloseable {
      *
      * @param afterWait runs when a wait is over, possibly within this call; must not take long
      */
-    public static WatchResponseMemory of(MemoryBudget memory, long bytes, Runnable afterWait) {
+    public static WatchResponseMemory request(MemoryBudget memory, long bytes, Runnable afterWait) {
         WatchResponseMemory response = new WatchResponseMemory(memory);
         response.ask(bytes, afterWait);
         return response;
@@ -43,7 +45,7 @@ public final class WatchResponseMemory implements AutoCloseable {
     }
 
     private void ask(long bytes, Runnable afterWait) {
-        if (bytes <= BACKLOG_BYTES_MAX && memory.tryChargeBacklog(Use.WATCHES, bytes)) {
+        if (bytes <= BACKLOG_RESPONSE_BYTES_MAX && memory.tryChargeBacklog(Use.WATCHES, bytes)) {
             backlogBytes.set(bytes);
         } else if (!reservation.tryAcquire(bytes)) {
             isWaiting = true;
@@ -61,12 +63,12 @@ public final class WatchResponseMemory implements AutoCloseable {
     }
 
     /**
-     * Call this when the response is sent on {@code call}. If it holds a reservation, the budget
-     * may then end that call when its client stops reading while others wait.
+     * Call this when the response is sent on {@code call}. If the response holds a reservation and
+     * the client stops reading, the budget may then end that call to free memory for waiting calls.
      */
     public void sentOn(Call call) {
         if (reservation.heldBytes() > 0) {
-            reservation.dependsOn(call);
+            reservation.holdUntilRead(call);
         }
     }
 

@@ -22,6 +22,8 @@ import java.util.concurrent.RejectedExecutionException;
  * Makes the checks at the start of every call. The cluster must have agreed on a version. A learner
  * supports only a few methods, unless it is a read replica. The metadata must be valid. If the
  * caller requires a leader, there must be one, or an election that will soon bring one.
+ *
+ * <p>This class also finds the gRPC status for a call that has thrown an exception.
  */
 public final class CallGuard {
 
@@ -42,7 +44,7 @@ public final class CallGuard {
      * Wraps a handler so that each of its calls must pass {@link #check} first. It is for methods
      * that learners do not support.
      */
-    public Call.Handler before(Call.Handler handler) {
+    public Call.Handler wrap(Call.Handler handler) {
         return call -> {
             try {
                 check(/* allowedOnLearner= */ false, call.headers());
@@ -60,16 +62,16 @@ public final class CallGuard {
      */
     public void check(boolean allowedOnLearner, Headers headers) throws RefusedException {
         if (member.clusterVersion() == null) {
-            throw notHere(EtcdError.NOT_CAPABLE);
+            throw cannotServeError(EtcdError.NOT_CAPABLE);
         }
         if (!allowedOnLearner && refusesAsLearner(member, servesAsLearner)) {
-            throw notHere(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
+            throw cannotServeError(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
         }
         String version = headers.get("client-api-version");
         if (version != null && !isUtf8(version)) {
             throw RefusedException.of(EtcdError.INVALID_CLIENT_API_VERSION);
         }
-        if (wantsLeader(headers) && !member.expectsLeader()) {
+        if (requiresLeader(headers) && !member.expectsLeader()) {
             throw RefusedException.of(EtcdError.NO_LEADER);
         }
     }
@@ -83,13 +85,13 @@ public final class CallGuard {
      * error has the code Unavailable, because the clients of that version try again or elsewhere
      * only after that code.
      */
-    private RefusedException notHere(EtcdError error) {
+    private RefusedException cannotServeError(EtcdError error) {
         return member.runsAs(CompatVersion.V3_5)
                 ? RefusedException.unavailable(error)
                 : RefusedException.of(error);
     }
 
-    public static boolean wantsLeader(Headers headers) {
+    public static boolean requiresLeader(Headers headers) {
         return "true".equals(headers.get("hasleader"));
     }
 
@@ -104,7 +106,7 @@ public final class CallGuard {
     }
 
     /** The status for an exception of a call. Logs it if it is an internal error. */
-    public static Status status(Call call, Throwable fault, Log log) {
+    public static Status statusOfFailure(Call call, Throwable fault, Log log) {
         return switch (fault) {
             case RefusedException refused -> ErrorMapping.status(refused);
             case MvccException refused -> ErrorMapping.status(MvccRefusals.refusal(refused));

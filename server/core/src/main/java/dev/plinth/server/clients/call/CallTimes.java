@@ -3,9 +3,9 @@ package dev.plinth.server.clients.call;
 /**
  * When the steps of a call happened, in monotonic nanoseconds.
  *
- * @param start when the call arrived
- * @param readable for a read, when it could begin, because the member had applied everything that
- *     was committed before it; for a write, when it was proposed
- * @param found when the read was complete; 0 for a write
+ * @param startNanos when the call arrived
+ * @param readableNanos for a read, when the member had caught up, so that the read could begin; for
+ *     a write, when it was proposed
+ * @param readDoneNanos when the read was complete; 0 for a write
  */
-record CallTimes(long start, long readable, long found) {}
+record CallTimes(long startNanos, long readableNanos, long readDoneNanos) {}

@@ -36,7 +36,7 @@ public final class Callers {
     }
 
     /** Receives the error if the request cannot continue. */
-    public interface Refusal {
+    public interface RefusalHandler {
         void refuse(RefusedException reason);
     }
 
@@ -68,7 +68,7 @@ public final class Callers {
         identify(
                 call.permit(),
                 caller -> {
-                    call.madeBy(caller.user());
+                    call.recordUser(caller.user());
                     action.run(caller);
                 },
                 call::refuse);
@@ -78,7 +78,8 @@ public final class Callers {
     private boolean awaitsToken(Call call) {
         String token = auth.isEnabled() ? token(call.headers()) : null;
         return token != null
-                && Long.compareUnsigned(member.appliedIndex(), auth.tokens().index(token)) < 0;
+                && Long.compareUnsigned(member.appliedIndex(), auth.tokens().requiredIndex(token))
+                        < 0;
     }
 
     /** The user of a call, as far as this member knows it without waiting; otherwise empty. */
@@ -90,59 +91,61 @@ public final class Callers {
         try {
             return token == null
                     ? Objects.requireNonNullElse(Client.certificateUser(call), "")
-                    : auth.caller(token).user();
+                    : auth.callerOfToken(token).user();
         } catch (RefusedException _) {
             return "";
         }
     }
 
     /** The user of a call; null if this member has to catch up with its token first. */
-    public @Nullable Caller known(Call call) throws RefusedException {
+    public @Nullable Caller tryIdentify(Call call) throws RefusedException {
         if (!auth.isEnabled()) {
             return Caller.NOBODY;
         }
         String token = token(call.headers());
         if (token == null) {
             String name = Client.certificateUser(call);
-            return name == null ? Caller.NOBODY : auth.certified(name);
+            return name == null ? Caller.NOBODY : auth.callerOfCertificate(name);
         }
-        long index = auth.tokens().index(token);
+        long index = auth.tokens().requiredIndex(token);
         // The text does not have the format of this member's tokens.
         if (index < 0) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_TOKEN);
         }
-        return Long.compareUnsigned(member.appliedIndex(), index) >= 0 ? auth.caller(token) : null;
+        return Long.compareUnsigned(member.appliedIndex(), index) >= 0
+                ? auth.callerOfToken(token)
+                : null;
     }
 
     /**
      * Runs the action with the user of the permit's call: immediately, or on another thread after a
-     * wait for the token. Errors go to {@code refusal}.
+     * wait for the token. Errors go to {@code onRefusal}.
      */
-    public void identify(Permit permit, Action action, Refusal refusal) {
+    public void identify(Permit permit, Action action, RefusalHandler onRefusal) {
         Caller caller;
         try {
-            caller = known(permit.call());
+            caller = tryIdentify(permit.call());
         } catch (RefusedException refused) {
-            refusal.refuse(refused);
+            onRefusal.refuse(refused);
             return;
         }
         if (caller != null) {
-            run(action, caller, refusal);
+            run(action, caller, onRefusal);
             return;
         }
         String token = Objects.requireNonNull(token(permit.call().headers()));
-        TokenWait wait = new TokenWait(new Waiter(token, action, refusal));
+        TokenWait wait = new TokenWait(new Waiter(token, action, onRefusal));
         permit.cancelTokenWaitWith(() -> wait.refuse(EtcdError.REQUEST_CANCELED));
-        member.awaitApplied(auth.tokens().index(token), waitNanos, wait);
+        member.awaitApplied(auth.tokens().requiredIndex(token), waitNanos, wait);
     }
 
-    private record Waiter(String token, Action action, Refusal refusal) {}
+    private record Waiter(String token, Action action, RefusalHandler onRefusal) {}
 
     /**
      * Waits until the member has applied a token's log index. The member keeps this object until
      * the timeout, even if the call ends earlier. So this object drops its reference to a call that
-     * has ended. Otherwise, anybody could fill the heap with cancelled calls that have a made-up
-     * token, because their requests are no longer charged.
+     * has ended. Otherwise, anybody could fill the heap by sending calls with a made-up token and
+     * cancelling them, because the memory budget no longer counts a cancelled call's request.
      */
     private final class TokenWait implements BarrierCallback {
         private final AtomicReference<@Nullable Waiter> waiter;
@@ -158,9 +161,10 @@ public final class Callers {
                 return;
             }
             try {
-                background.execute(() -> lookUpLate(own.token(), own.action(), own.refusal()));
+                background.execute(
+                        () -> identifyAfterWait(own.token(), own.action(), own.onRefusal()));
             } catch (RejectedExecutionException _) {
-                own.refusal().refuse(RefusedException.of(EtcdError.STOPPED));
+                own.onRefusal().refuse(RefusedException.of(EtcdError.STOPPED));
             }
         }
 
@@ -172,7 +176,7 @@ public final class Callers {
         void refuse(EtcdError error) {
             Waiter own = waiter.getAndSet(null);
             if (own != null) {
-                own.refusal().refuse(RefusedException.of(error));
+                own.onRefusal().refuse(RefusedException.of(error));
             }
         }
     }
@@ -198,30 +202,30 @@ public final class Callers {
      * Looks up the user after a wait for the token, and runs the action. It also reports unexpected
      * errors, because no one else would end the call.
      */
-    private void lookUpLate(String token, Action action, Refusal refusal) {
+    private void identifyAfterWait(String token, Action action, RefusalHandler onRefusal) {
         try {
-            run(action, auth.caller(token), refusal);
+            run(action, auth.callerOfToken(token), onRefusal);
         } catch (RefusedException refused) {
-            refusal.refuse(refused);
+            onRefusal.refuse(refused);
         } catch (DatabaseException.NotOpen | RejectedExecutionException _) {
-            refusal.refuse(RefusedException.of(EtcdError.STOPPED));
+            onRefusal.refuse(RefusedException.of(EtcdError.STOPPED));
         } catch (RuntimeException | Error fault) {
             log.error("request failed after waiting for its token", fault);
-            refusal.refuse(RefusedException.of(fault));
+            onRefusal.refuse(RefusedException.of(fault));
         }
     }
 
     /**
-     * Runs the action, and passes its expected errors to the refusal, because no one else would
-     * catch them after a wait.
+     * Runs the action, and passes its expected errors to {@code onRefusal}, because no one else
+     * would catch them after a wait.
      */
-    private static void run(Action action, Caller caller, Refusal refusal) {
+    private static void run(Action action, Caller caller, RefusalHandler onRefusal) {
         try {
             action.run(caller);
         } catch (RefusedException refused) {
-            refusal.refuse(refused);
+            onRefusal.refuse(refused);
         } catch (MvccException refused) {
-            refusal.refuse(MvccRefusals.refusal(refused));
+            onRefusal.refuse(MvccRefusals.refusal(refused));
         }
     }
 

@@ -9,13 +9,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the services know about the client of a connection. All calls of the connection share it.
  *
- * @param origin where the calls come from, also if they are made in this process for a remote
- *     client
+ * @param origin where the calls come from. For a call that this process makes for a remote client,
+ *     it is that client
  * @param address null for a caller in this process
- * @param certificateUser the user of calls without a token; null unless certificates name users
+ * @param certificateUser the user of calls without a token; null unless client certificates are
+ *     used to identify users
  * @param unread the responses that the client has not read yet; null for a caller in this process,
  *     which takes one response at a time
- * @param flowCache remembers the connection's flow in the scheduler
+ * @param flowCache remembers the connection's <em>flow</em>: the group of calls with which it
+ *     shares a queue in the fair scheduler
  * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
  */
 public record Client(
@@ -29,14 +31,14 @@ public record Client(
      * Creates the client of a gRPC connection.
      *
      * @param commonName the common name in the client's certificate; null if there is none
-     * @param certificatesNameUsers whether that common name identifies the client's user
+     * @param isCommonNameUser whether that common name identifies the client's user
      */
-    public static Client connected(
-            SocketAddress address, @Nullable String commonName, boolean certificatesNameUsers) {
+    public static Client ofConnection(
+            SocketAddress address, @Nullable String commonName, boolean isCommonNameUser) {
         return new Client(
                 Origin.of(address, commonName == null ? "" : commonName),
                 address,
-                certificatesNameUsers ? commonName : null,
+                isCommonNameUser ? commonName : null,
                 new UnreadResponses(),
                 new FlowCache(),
                 new AtomicLong());

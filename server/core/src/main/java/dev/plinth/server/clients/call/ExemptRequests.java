@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.call;
 
 /**
- * Recognizes the requests of one method that are health checks or compactions. They are served even
- * when a keyspace has reached its limit of open calls. Any thread.
+ * Recognizes health checks and compactions among the requests of one gRPC method. They are exempt
+ * from a keyspace's limit of open calls. Thread-safe.
  */
 public interface ExemptRequests {
     /** Longer requests are not exempt, so they can be refused without being decoded. */

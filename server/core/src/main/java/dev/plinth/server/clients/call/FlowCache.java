@@ -11,17 +11,17 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FlowCache {
     /** A flow, with the token of the call for which it was looked up. */
-    private record Taken(@Nullable String token, Flow flow) {}
+    private record Entry(@Nullable String token, Flow flow) {}
 
-    private volatile @Nullable Taken cached;
+    private volatile @Nullable Entry cached;
 
     /** The flow of the latest call, if that had the same token; otherwise null. */
     public @Nullable Flow flowFor(@Nullable String token) {
-        Taken now = cached;
-        return now != null && Objects.equals(now.token(), token) ? now.flow() : null;
+        Entry entry = cached;
+        return entry != null && Objects.equals(entry.token(), token) ? entry.flow() : null;
     }
 
     public void remember(@Nullable String token, Flow flow) {
-        cached = new Taken(token, flow);
+        cached = new Entry(token, flow);
     }
 }

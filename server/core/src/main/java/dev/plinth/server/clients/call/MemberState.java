@@ -23,7 +23,7 @@ import java.util.function.Supplier;
  * @param policy further limits for the store's clients
  * @param servesAsLearner whether the member is a read replica, which serves all calls although it
  *     has no vote
- * @param others tells the main store about the keyspaces on the same member
+ * @param otherStores tells the main store about the keyspaces on the same member
  */
 public record MemberState(
         LocalMember member,
@@ -35,7 +35,7 @@ public record MemberState(
         StoreMemory memory,
         ClientPolicy policy,
         boolean servesAsLearner,
-        OtherStores others) {
+        OtherStores otherStores) {
     public Lessor lessor() {
         return store.lessor();
     }

@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 /**
  * The states in which a store refuses valid calls on this member, whoever makes them. The health
  * checks, the metrics, the status and {@code plinth ctl doctor} all get them from here. Each state
- * is tested with the same method that decides the refusal. A new limit must be listed here, or they
- * will all report the store as healthy while it refuses calls.
+ * is tested with the same method that decides the refusal. A new limit must be listed here, or all
+ * those reports will show the store as healthy while it refuses calls.
  *
  * <p>The texts name no key, user or path, because the health checks need no login. Any thread.
  */
@@ -71,7 +71,7 @@ public enum Obstacle {
 
     /** The obstacles that a store has now. This changes and counts nothing. */
     public static List<Obstacle> of(MemberState state) {
-        return Stream.of(values()).filter(each -> each.holds(state)).toList();
+        return Stream.of(values()).filter(each -> each.isPresent(state)).toList();
     }
 
     /** The obstacles that a store has now and that are a {@linkplain #isShortage shortage}. */
@@ -85,13 +85,13 @@ public enum Obstacle {
      * often all members have the same shortage. So, as with etcd's NOSPACE alarm, a shortage counts
      * only if no put succeeds.
      */
-    public static List<Obstacle> failingHealth(MemberState state) {
+    public static List<Obstacle> thatFailHealthCheck(MemberState state) {
         return Stream.of(values())
-                .filter(each -> each.failsHealth(state) && each.holds(state))
+                .filter(each -> each.failsHealth(state) && each.isPresent(state))
                 .toList();
     }
 
-    /** Whether this obstacle, if it holds, is one of those that {@link #failingHealth} reports. */
+    /** Whether {@link #thatFailHealthCheck} reports this obstacle when it is present. */
     private boolean failsHealth(MemberState state) {
         return switch (this) {
             case DISK, SNAPSHOT, INDEX, CALLS -> true;
@@ -105,7 +105,7 @@ public enum Obstacle {
         };
     }
 
-    private boolean holds(MemberState state) {
+    private boolean isPresent(MemberState state) {
         LocalMember member = state.member();
         StoreMemory memory = state.memory();
         ClientPolicy policy = state.policy();
@@ -117,14 +117,14 @@ public enum Obstacle {
             case ALARM_NOSPACE -> state.alarms().isActive(AlarmType.NOSPACE);
             case ALARM_CORRUPT -> state.alarms().isActive(AlarmType.CORRUPT);
             // The next put raises the alarm NOSPACE. From then on, only the alarm is reported.
-            case QUOTA -> state.quota().isFull() && !ALARM_NOSPACE.holds(state);
+            case QUOTA -> state.quota().isFull() && !ALARM_NOSPACE.isPresent(state);
             case DISK -> memory.isDiskShort();
-            case SNAPSHOT -> memory.lacksSnapshot(member.appliedIndex());
+            case SNAPSHOT -> memory.isBehindRefusedSnapshot(member.appliedIndex());
             case INDEX -> memory.mustCompact();
             case LEASES -> memory.areLeasesFull();
             case SETTINGS -> policy.areSettingsFull();
             case TOKENS -> policy.areTokensFull();
-            case CALLS -> policy.calls().isFull(OpenCallCharge.USUAL_BYTES);
+            case CALLS -> policy.callQuota().wouldRefuse(OpenCallCharge.USUAL_BYTES);
         };
     }
 

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Charges the estimated memory of one open call to its keyspace's {@link CallQuota}. The call is
- * charged before its method starts, and its {@link Permit} releases the charge by running this
- * object, on any thread. All else runs on the call's loop.
+ * charged before its method starts. Its {@link Permit} releases the charge by calling {@link #run},
+ * on any thread. All else runs on the call's event loop.
  */
 public final class OpenCallCharge implements Runnable {
     /** The charge for a call without its headers. */
@@ -33,19 +33,21 @@ public final class OpenCallCharge implements Runnable {
     private static final long CONTENDER_BYTES = 24 << 10;
 
     /**
-     * A contender is charged this many times the size of its request, because the lock's name is in
-     * the request, in its key, and in its own calls.
+     * A contender is also charged this many times the size of its request. The lock's name is
+     * copied from the request into the contender's key, and into the calls that the contender
+     * makes.
      */
     private static final long CONTENDER_COPIES = 8;
 
-    private static final Set<String> CONTENDERS =
+    private static final Set<String> CONTENDER_SERVICES =
             Set.of(LockGrpc.SERVICE_NAME, ElectionGrpc.SERVICE_NAME);
 
     /**
      * The method that renews leases. Its calls may exceed the usual limit, so that leases do not
      * expire.
      */
-    private static final String RENEWAL = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
+    private static final String RENEWAL_METHOD =
+            LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
     private final Call call;
     private final CallQuota quota;
@@ -59,15 +61,17 @@ public final class OpenCallCharge implements Runnable {
     /**
      * Wraps a method so that its calls are charged, and are refused if the quota has no room.
      *
-     * @param method must listen with a {@link RequestReader}, unless it ends the call at its start
+     * @param method its handler must return a {@link RequestReader}, unless it ends the call at
+     *     once
      * @param exempt recognizes the requests that are served even if the quota has no room; null if
      *     the method has none
      */
-    public static ServedMethod around(
+    public static ServedMethod wrap(
             ServedMethod method, CallQuota quota, @Nullable ExemptRequests exempt) {
         MethodDescriptor<?, ?> descriptor = method.descriptor();
-        boolean isRenewal = RENEWAL.equals(descriptor.getFullMethodName());
-        boolean isContender = CONTENDERS.contains(String.valueOf(descriptor.getServiceName()));
+        boolean isRenewal = RENEWAL_METHOD.equals(descriptor.getFullMethodName());
+        boolean isContender =
+                CONTENDER_SERVICES.contains(String.valueOf(descriptor.getServiceName()));
         return new ServedMethod(
                 descriptor,
                 call ->
@@ -80,7 +84,7 @@ public final class OpenCallCharge implements Runnable {
             boolean isRenewal,
             boolean isContender,
             @Nullable ExemptRequests exempt) {
-        long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();
+        long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().estimatedBytes();
         try {
             charge(bytes, isRenewal);
         } catch (RefusedException refused) {
@@ -107,9 +111,9 @@ public final class OpenCallCharge implements Runnable {
         }
         if (!(listener instanceof RequestReader reader)) {
             Check.that(listener.equals(Call.Listener.NONE), "a call has no permit");
-            return new Refused();
+            return new RefusedCallListener();
         }
-        reader.permit().holdOpenCall(this);
+        reader.permit().holdOpenCallCharge(this);
         if (isContender) {
             reader.chargeCopiesWith(this::tryChargeCopies);
         }
@@ -142,12 +146,12 @@ public final class OpenCallCharge implements Runnable {
      * The listener of a call that its method has refused at the start. It releases the charge when
      * the call has ended.
      */
-    private final class Refused implements Call.Listener {
+    private final class RefusedCallListener implements Call.Listener {
         @Override
-        public void message(byte[] array, int offset, int length) {}
+        public void onMessage(byte[] array, int offset, int length) {}
 
         @Override
-        public void ended() {
+        public void onEnded() {
             run();
         }
     }

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tells the main store about the keyspaces on the same member, so that its health checks and its
  * status can report them. The keyspaces' module supplies the functions. In a keyspace itself, the
- * counts are 0. Any thread.
+ * counts are 0. Thread-safe.
  */
 public final class OtherStores {
     /**
@@ -20,13 +20,13 @@ public final class OtherStores {
     private static final int COUNT_FIELD = 1000;
 
     private volatile IntSupplier count = () -> 0;
-    private volatile IntSupplier troubled = () -> 0;
+    private volatile IntSupplier refusingCount = () -> 0;
     private volatile Supplier<@Nullable String> diskStall = () -> null;
 
-    /** Sets the functions behind {@link #count} and {@link #troubled}. They must not block. */
-    public void countWith(IntSupplier all, IntSupplier inTrouble) {
+    /** The suppliers must not block. */
+    public void setCountSuppliers(IntSupplier all, IntSupplier refusing) {
         count = all;
-        troubled = inTrouble;
+        refusingCount = refusing;
     }
 
     /** The number of keyspaces that are not deleted. */
@@ -35,13 +35,13 @@ public final class OtherStores {
     }
 
     /** The number of keyspaces that refuse calls on this member. */
-    public int troubled() {
-        return troubled.getAsInt();
+    public int refusingCount() {
+        return refusingCount.getAsInt();
     }
 
-    /** Sets the function behind {@link #diskStall}. It must not block. */
-    public void watchDiskWith(Supplier<@Nullable String> complaint) {
-        diskStall = complaint;
+    /** The supplier must not block. */
+    public void setDiskStallSupplier(Supplier<@Nullable String> stallMessage) {
+        diskStall = stallMessage;
     }
 
     /**

@@ -7,15 +7,16 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles a call that arrives while its keyspace has reached its limit of open calls. The call
- * waits for its single request in a slot of the {@link ReservedCapacity}. Its method starts only if
- * that request is a health check or a compaction ({@link ExemptRequests}). Otherwise the call is
- * refused. All methods run on the call's event loop.
+ * Handles a call that arrives while its keyspace has reached its limit of open calls. Health checks
+ * and compactions are exempt from that limit ({@link ExemptRequests}), but only the request shows
+ * whether a call is one of them. So the call takes a spare slot ({@link ReservedCapacity}) until
+ * its single request has arrived. If the request is exempt, the method starts. Otherwise the call
+ * is refused. All methods run on the call's event loop.
  */
 final class OverQuotaCall implements Call.Listener {
     private final Call call;
     private final Call.Handler handler;
-    private final ExemptRequests exempt;
+    private final ExemptRequests exemptRequests;
     private final ReservedCapacity capacity;
     private final Status refusal;
 
@@ -25,17 +26,17 @@ final class OverQuotaCall implements Call.Listener {
     private byte @Nullable [] request;
 
     /** The method's own listener, once the method has started. */
-    private Call.Listener inner = Call.Listener.NONE;
+    private Call.Listener methodListener = Call.Listener.NONE;
 
     OverQuotaCall(
             Call call,
             Call.Handler handler,
-            ExemptRequests exempt,
+            ExemptRequests exemptRequests,
             ReservedCapacity capacity,
             Status refusal) {
         this.call = call;
         this.handler = handler;
-        this.exempt = exempt;
+        this.exemptRequests = exemptRequests;
         this.capacity = capacity;
         this.refusal = refusal;
     }
@@ -45,7 +46,7 @@ final class OverQuotaCall implements Call.Listener {
      * listener.
      */
     Call.Listener start(long bytes) {
-        slot = capacity.enter(bytes, /* displaced= */ () -> call.later(this::refuse));
+        slot = capacity.tryTakeSlot(bytes, /* onDisplaced= */ () -> call.runLater(this::refuse));
         if (slot == null) {
             call.close(refusal);
         } else {
@@ -58,32 +59,34 @@ final class OverQuotaCall implements Call.Listener {
 
     private void refuse() {
         if (slot != null) {
-            leave();
+            releaseSlot();
             call.close(refusal);
         }
     }
 
-    private void leave() {
+    private void releaseSlot() {
         if (slot != null) {
-            capacity.leave(slot);
+            capacity.release(slot);
             slot = null;
         }
     }
 
     @Override
-    public Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+    public Call.MemoryState onLengthAnnounced(int length, @Nullable LongSupplier connectionBytes) {
         if (length > ExemptRequests.BYTES_MAX) {
             refuse();
         }
         // For a refused call, AWAITED keeps the client from sending the rest of its request.
-        return slot == null ? Call.Memory.AWAITED : Call.Memory.UNRESERVED;
+        return slot == null ? Call.MemoryState.AWAITED : Call.MemoryState.UNRESERVED;
     }
 
     @Override
-    public void message(byte[] array, int offset, int length) {
+    public void onMessage(byte[] array, int offset, int length) {
         // Check the length again: the request may have been compressed, or come from the JSON
         // gateway, which announces no length.
-        if (request == null && length <= ExemptRequests.BYTES_MAX && exempt.includes(array)) {
+        if (request == null
+                && length <= ExemptRequests.BYTES_MAX
+                && exemptRequests.includes(array)) {
             request = array;
         } else {
             refuse();
@@ -91,39 +94,40 @@ final class OverQuotaCall implements Call.Listener {
     }
 
     @Override
-    public void halfClosed() {
+    public void onHalfClose() {
         byte[] bytes = request;
-        if (bytes == null || slot == null || !capacity.keep(slot)) {
+        // Until now, a newer call could take the slot away. makePermanent() fails if one has.
+        if (bytes == null || slot == null || !capacity.makePermanent(slot)) {
             refuse();
             return;
         }
-        inner = handler.start(call);
-        if (inner instanceof RequestReader reader) {
+        methodListener = handler.start(call);
+        if (methodListener instanceof RequestReader reader) {
             // From now on the permit frees the slot, since a queue may keep the call in memory
             // after it has ended.
             ReservedCapacity.Slot kept = slot;
             slot = null;
-            reader.permit().holdOpenCall(() -> capacity.leave(kept));
+            reader.permit().holdOpenCallCharge(() -> capacity.release(kept));
         }
         // Replay the request and its end to the method, which has not seen them.
-        byte[] array = inner.arrayFor(bytes.length);
-        int offset = inner.offsetFor(bytes.length);
+        byte[] array = methodListener.allocateArray(bytes.length);
+        int offset = methodListener.offsetFor(bytes.length);
         System.arraycopy(bytes, 0, array, offset, bytes.length);
-        inner.message(array, offset, bytes.length);
-        inner.halfClosed();
+        methodListener.onMessage(array, offset, bytes.length);
+        methodListener.onHalfClose();
     }
 
     @Override
-    public void ready() {
-        inner.ready();
+    public void onReady() {
+        methodListener.onReady();
     }
 
     @Override
-    public void ended() {
+    public void onEnded() {
         try {
-            inner.ended();
+            methodListener.onEnded();
         } finally {
-            leave();
+            releaseSlot();
         }
     }
 }

@@ -22,17 +22,18 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps track of what one call holds: its turn in the scheduler, the memory for its request and its
- * response, and its charge against a keyspace's limit of open calls. The end of the call closes the
- * permit, which releases each of these exactly once, except as described below. What another thread
- * acquires after that is released at once.
+ * Keeps track of what one call holds: its <i>turn</i> (the scheduler's permission to run), the
+ * memory for its request and its response, and its <i>open-call charge</i>, which counts against a
+ * keyspace's limit of open calls. The end of the call closes the permit, which releases each of
+ * these exactly once, except as described below. Anything that another thread acquires later is
+ * released at once.
  *
- * <p>Two things may outlive the call, because its client could otherwise fill the heap by sending
- * requests and cancelling them:
+ * <p>In two cases, memory stays charged after the call has ended. Otherwise a client could fill the
+ * heap by sending requests and cancelling them.
  *
  * <ul>
  *   <li>Whoever passes the call to a read barrier, a thread pool or a timer {@linkplain #pin pins}
- *       it. The request and the open call stay charged until the last pin is gone.
+ *       it. The request's memory and the open-call charge are held until the last pin is gone.
  *   <li>A call whose write is in the log counts as a part of that write, until {@link
  *       #endProposal}. The proposal may also keep the turn; see {@link #beginProposal}.
  * </ul>
@@ -60,7 +61,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
         /**
          * Runs within {@link Permit#close}. It may still call {@link Permit#pin} to keep the
-         * request and the open call charged.
+         * request's memory and the open-call charge.
          */
         default void closed() {}
     }
@@ -68,7 +69,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /**
      * The values of {@link #onClose} when it holds no task: before and after the permit is closed.
      */
-    private enum Mark implements Runnable {
+    private enum Sentinel implements Runnable {
         OPEN,
         CLOSED;
 
@@ -80,7 +81,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * A call that waits for memory asks for a sixteenth more, since its response may grow
      * meanwhile.
      */
-    private static final int GROWTH_PARTS = 16;
+    private static final int GROWTH_DIVISOR = 16;
 
     /**
      * A request from the JSON gateway is charged twice, as in the gateway: once for its bytes, and
@@ -114,7 +115,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /** The number of pins, plus one until the permit is closed. */
     private volatile int references = 1;
 
-    private volatile Runnable onClose = Mark.OPEN;
+    private volatile Runnable onClose = Sentinel.OPEN;
     private volatile @Nullable Runnable cancelTokenWait;
     private volatile boolean isSuspended;
 
@@ -122,13 +123,13 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private @Nullable Runnable onRelease;
 
     /** Null until a request is large enough to be charged. Set on the call's loop. */
-    private @Nullable ArrivingRequest arriving;
+    private @Nullable ArrivingRequest arrivingRequest;
 
     /**
-     * The memory for the part of the latest request that {@link #arriving} has not reserved. Null
-     * if no request has had such a part.
+     * The memory for the <i>uncovered</i> part of the latest request: the part that {@link
+     * #arrivingRequest} has not reserved. Null if no request has had such a part.
      */
-    private volatile @Nullable Reservation uncovered;
+    private volatile @Nullable Reservation uncoveredMemory;
 
     /**
      * The length of a request that the JSON gateway has charged; 0 if there is none. The gateway
@@ -137,13 +138,13 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private volatile int gatewayBytes;
 
     /** Null as long as the response needs no memory. */
-    private volatile @Nullable Reservation response;
+    private volatile @Nullable Reservation responseMemory;
 
     /**
      * Whether the call may be waiting in the connection's {@link UnreadResponses}, or be counted
      * there.
      */
-    private volatile boolean isAmongUnread;
+    private volatile boolean isInUnreadResponses;
 
     /**
      * The bytes that the connection's {@link UnreadResponses} counts for the response; guarded by
@@ -152,13 +153,12 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     long unreadBytes;
 
     /** Counts the response against the rate limits. Set before another thread gets the call. */
-    private @Nullable LongConsumer rateLimits;
+    private @Nullable LongConsumer chargeRateLimits;
 
     /**
      * The memory of a proposed call, without its log entry. It is charged only if the call ends
-     * before the proposal does. The sign says whether that has happened: the size is stored as a
-     * negative number before the charge, and as a positive one after it. 0 means that there is no
-     * proposal, or that {@link #sharesHeap} is false.
+     * before the proposal does. The value is negative before that charge, and positive after it. It
+     * is 0 if there is no proposal, or if {@link #sharesHeap} is false.
      */
     private volatile long proposalBytes;
 
@@ -191,8 +191,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     /** Releases everything that no pin or proposal keeps. Does nothing the second time. */
     public void close() {
-        Runnable task = ON_CLOSE.getAndSet(this, Mark.CLOSED);
-        if (task.equals(Mark.CLOSED)) {
+        Runnable task = ON_CLOSE.getAndSet(this, Sentinel.CLOSED);
+        if (task.equals(Sentinel.CLOSED)) {
             return;
         }
         try {
@@ -208,9 +208,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
             chargeProposal();
             holder.closed();
             releaseUnread();
-            Reservation own = response;
-            if (own != null) {
-                own.close();
+            Reservation reservation = responseMemory;
+            if (reservation != null) {
+                reservation.close();
             }
         } finally {
             if (sharesHeap) {
@@ -222,11 +222,12 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     }
 
     /**
-     * Releases the request's memory and the open call, once the permit is closed and has no pins.
+     * Releases the request's memory and the open-call charge, once the permit is closed and has no
+     * pins.
      */
     private void releasePinned() {
-        if (arriving != null) {
-            arriving.end();
+        if (arrivingRequest != null) {
+            arrivingRequest.end();
         }
         releaseUncovered();
         if (onRelease != null) {
@@ -235,7 +236,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     }
 
     public boolean isClosed() {
-        return onClose.equals(Mark.CLOSED);
+        return onClose.equals(Sentinel.CLOSED);
     }
 
     /**
@@ -251,15 +252,16 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * only one such task.
      */
     public void whenClosed(Runnable task) {
-        if (!ON_CLOSE.compareAndSet(this, Mark.OPEN, task)) {
+        if (!ON_CLOSE.compareAndSet(this, Sentinel.OPEN, task)) {
             Check.that(isClosed(), "the call has a task for its end already");
             task.run();
         }
     }
 
     /**
-     * Sets the task that cancels the call's latest wait for the log entry of its auth token. It
-     * runs when the permit is closed, or now if it is closed already, and may run twice.
+     * A call may wait until this member has applied the log entry that created its auth token. This
+     * sets the task that cancels the latest such wait. The task runs when the permit is closed, or
+     * now if it is closed already, and may run twice.
      */
     void cancelTokenWaitWith(Runnable task) {
         cancelTokenWait = task;
@@ -271,8 +273,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     // Pins.
 
     /**
-     * Keeps the call's request and the open call itself charged until {@link #unpin}, even if the
-     * call ends. Call this before a queue gets the call, unless that queue forgets a call that has
+     * Keeps the request's memory and the open-call charge until {@link #unpin}, even if the call
+     * ends. Call this before a queue gets the call, unless that queue forgets a call that has
      * ended.
      */
     public void pin() {
@@ -316,7 +318,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private final class PinnedTask implements Runnable {
         private final Runnable task;
 
-        /** An executor may run the task at once, and then throws what that throws. */
+        /**
+         * An executor may run the task on the calling thread, so an exception from {@code execute}
+         * need not be a rejection. If the task has begun, it has unpinned the call itself.
+         */
         boolean hasBegun;
 
         PinnedTask(Runnable task) {
@@ -353,7 +358,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * Takes over the charge for a keyspace's open call, and runs {@code release} when the permit is
      * closed and has no pins. Call this before the first request.
      */
-    void holdOpenCall(Runnable release) {
+    void holdOpenCallCharge(Runnable release) {
         onRelease = release;
         sharesHeap |= memory.isBounded();
     }
@@ -399,7 +404,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     /** Continues a suspended call on its event loop, unless the permit is closed by then. */
     public void resumeLater() {
-        call.later(() -> {
+        call.runLater(() -> {
             if (!isClosed()) {
                 isSuspended = false;
                 holder.resumeAfterWait();
@@ -408,8 +413,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     }
 
     /**
-     * Whether the call may be waiting for a turn or a rate limit. False once a proposal has its
-     * turn.
+     * Whether the call may be waiting for a turn or a rate limit. False once the call's proposal
+     * has taken over the turn.
      */
     boolean isSuspended() {
         return isSuspended && !proposalHasTurn;
@@ -423,7 +428,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     @Override
     protected void dropped(boolean isTimeout) {
         EtcdError error = isTimeout ? EtcdError.TIMEOUT : EtcdError.STOPPED;
-        call.later(() -> refuse(RefusedException.of(error)));
+        call.runLater(() -> refuse(RefusedException.of(error)));
     }
 
     /**
@@ -431,28 +436,28 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      *
      * @param limits gets the size of a unary call's response
      */
-    public void passedLimits(LongConsumer limits) {
-        rateLimits = limits;
+    public void markPassedLimits(LongConsumer limits) {
+        chargeRateLimits = limits;
     }
 
     public boolean hasPassedLimits() {
-        return rateLimits != null;
+        return chargeRateLimits != null;
     }
 
     void countAgainstLimits(int responseBytes) {
-        if (rateLimits != null) {
-            rateLimits.accept(responseBytes);
+        if (chargeRateLimits != null) {
+            chargeRateLimits.accept(responseBytes);
         }
     }
 
     // The request's memory, which a RequestReader acquires.
 
-    @Nullable ArrivingRequest arriving() {
-        return arriving;
+    @Nullable ArrivingRequest arrivingRequest() {
+        return arrivingRequest;
     }
 
     void holdArriving(ArrivingRequest request) {
-        arriving = request;
+        arrivingRequest = request;
     }
 
     /**
@@ -460,15 +465,17 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * for the previous request.
      */
     void chargeUncovered(long bytes) throws RefusedException {
-        newUncovered().acquireArrived(bytes);
+        replaceUncoveredMemory().acquireArrived(bytes);
     }
 
-    /** Releases {@link #uncovered}, and replaces it by an empty reservation, which it returns. */
-    private Reservation newUncovered() {
+    /**
+     * Releases {@link #uncoveredMemory}, and replaces it by an empty reservation, which it returns.
+     */
+    private Reservation replaceUncoveredMemory() {
         releaseUncovered();
-        Reservation own = new Reservation(memory, Use.REQUESTS);
-        uncovered = own;
-        return own;
+        Reservation reservation = new Reservation(memory, Use.REQUESTS);
+        uncoveredMemory = reservation;
+        return reservation;
     }
 
     /**
@@ -476,14 +483,14 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * its latest request.
      */
     public void releaseUncovered() {
-        Reservation own = uncovered;
-        if (own != null) {
-            own.close();
+        Reservation reservation = uncoveredMemory;
+        if (reservation != null) {
+            reservation.close();
         }
     }
 
     /** Records the length of a request that the JSON gateway has charged. This charges nothing. */
-    void chargedByGateway(int requestBytes) {
+    void recordGatewayCharge(int requestBytes) {
         if (requestBytes > gatewayBytes) {
             gatewayBytes = requestBytes;
         }
@@ -495,8 +502,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     private void takeOverChargeOfJsonBody() {
         int bytes = gatewayBytes;
-        if (bytes > RequestReader.FREE_BYTES && references > 1) {
-            newUncovered().takeOver((long) GATEWAY_COPIES * bytes);
+        if (bytes > RequestReader.UNCHARGED_BYTES_MAX && references > 1) {
+            replaceUncoveredMemory().adopt((long) GATEWAY_COPIES * bytes);
         }
     }
 
@@ -511,12 +518,12 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     @Override
     public boolean reserveOrWait(long bytes, Runnable retry) {
-        if (bytes == 0 || response().tryAcquire(bytes)) {
+        if (bytes == 0 || responseMemory().tryAcquire(bytes)) {
             return true;
         }
         giveUpTurn();
-        long withGrowth = Math.min(bytes + bytes / GROWTH_PARTS, memory.largestBytes());
-        response().await(Math.max(bytes, withGrowth), retry, this::refuse);
+        long withGrowth = Math.min(bytes + bytes / GROWTH_DIVISOR, memory.callBytesMax());
+        responseMemory().await(Math.max(bytes, withGrowth), retry, this::refuse);
         return false;
     }
 
@@ -526,7 +533,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     @Override
     public boolean tryReserve(long bytes) {
-        return bytes <= 0 || response().tryGrowTo(bytes);
+        return bytes <= 0 || responseMemory().tryGrowTo(bytes);
     }
 
     /**
@@ -534,27 +541,27 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     @Override
     public boolean tryOvercommit(long bytes) {
-        return bytes <= 0 || response().tryOvercommitTo(bytes);
+        return bytes <= 0 || responseMemory().tryOvercommitTo(bytes);
     }
 
     /** The response's reservation, which is created on first use. */
-    private Reservation response() {
-        Reservation own = response;
-        if (own == null) {
-            own = new Reservation(memory, Use.READS);
-            response = own;
+    private Reservation responseMemory() {
+        Reservation reservation = responseMemory;
+        if (reservation == null) {
+            reservation = new Reservation(memory, Use.READS);
+            responseMemory = reservation;
             if (isClosed()) {
-                own.close();
+                reservation.close();
             }
         }
-        return own;
+        return reservation;
     }
 
     /** Gives back the memory that was only needed to build the response. */
     public void shrinkResponseTo(long bytes) {
-        Reservation own = response;
-        if (own != null) {
-            own.shrinkTo(bytes);
+        Reservation reservation = responseMemory;
+        if (reservation != null) {
+            reservation.shrinkTo(bytes);
         }
     }
 
@@ -569,12 +576,12 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      *
      * @param retry runs after a wait; must not take long
      */
-    public boolean passUnreadOrWait(Runnable retry) {
+    public boolean checkClientKeepsUpOrWait(Runnable retry) {
         UnreadResponses unread = Client.of(call).unread();
         if (unread == null || !unread.isFull()) {
             return true;
         }
-        isAmongUnread = true;
+        isInUnreadResponses = true;
         // The call may hold memory from an earlier wait. Other clients can use that during this
         // wait.
         shrinkResponseTo(0);
@@ -591,11 +598,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         UnreadResponses unread =
                 bytes < UnreadResponses.COUNTED_BYTES_MIN ? null : Client.of(call).unread();
         if (unread != null) {
-            isAmongUnread = true;
+            isInUnreadResponses = true;
             unread.add(this, bytes);
-            Reservation own = response;
-            if (own != null) {
-                own.dependsOn(call);
+            Reservation reservation = responseMemory;
+            if (reservation != null) {
+                reservation.holdUntilRead(call);
             }
         }
     }
@@ -605,7 +612,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * response that arrives after an error has ended the call.
      */
     void releaseUnread() {
-        if (isAmongUnread) {
+        if (isInUnreadResponses) {
             Objects.requireNonNull(Client.of(call).unread()).remove(this);
         }
     }
@@ -621,13 +628,14 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * would be refused.
      *
      * @param requestBytes what the call keeps of its request outside of the entry
-     * @param takesTurn whether the proposal keeps the call's turn until it is applied or has
-     *     failed. Cancelling the call then frees no turn, because it saves the log no work
+     * @param keepsTurn whether the proposal keeps the call's turn until it is applied or has
+     *     failed. Cancelling the call then frees no turn, because the entry must still be written
+     *     and applied
      */
-    public void beginProposal(int requestBytes, boolean takesTurn) {
-        proposalHasTurn = takesTurn;
+    public void beginProposal(int requestBytes, boolean keepsTurn) {
+        proposalHasTurn = keepsTurn;
         if (sharesHeap) {
-            long callBytes = SingleRequest.CALL_BYTES + (long) call.headers().bytes();
+            long callBytes = SingleRequest.CALL_BYTES + (long) call.headers().estimatedBytes();
             proposalBytes = -(callBytes + requestBytes);
             if (isClosed()) {
                 chargeProposal();
@@ -643,8 +651,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         if (gatewayBytes > 0) {
             gatewayBytes = 0;
         }
-        if (arriving != null) {
-            arriving.close();
+        if (arrivingRequest != null) {
+            arrivingRequest.close();
         }
         releaseUncovered();
     }

@@ -23,23 +23,23 @@ import org.jspecify.annotations.Nullable;
  */
 final class RefusalLog {
     private static final int FINGERPRINT_DIGITS = 12;
-    private static final String FEW_STARTED = text(EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
+    private static final String TOO_FEW_STARTED = text(EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
     private static final String UNHEALTHY = text(EtcdError.UNHEALTHY_CLUSTER);
 
-    // These three maps give the log message for the text of a call's error.
+    // Each of these three maps leads from the text of a call's error to the message to log.
     private static final Map<String, String> ADDITIONS =
             Map.of(
-                    FEW_STARTED, "rejecting member add request; not enough healthy members",
+                    TOO_FEW_STARTED, "rejecting member add request; not enough healthy members",
                     UNHEALTHY,
                             "rejecting member add request; local member has not been connected to majority peers, reconfigure breaks active quorum");
     private static final Map<String, String> REMOVALS =
             Map.of(
-                    FEW_STARTED, "rejecting member remove request; not enough healthy members",
+                    TOO_FEW_STARTED, "rejecting member remove request; not enough healthy members",
                     UNHEALTHY,
                             "rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum");
     private static final Map<String, String> PROMOTIONS =
             Map.of(
-                    FEW_STARTED,
+                    TOO_FEW_STARTED,
                     "rejecting member promote request; not enough healthy members",
                     text(EtcdError.LEARNER_NOT_READY),
                     "rejecting promote learner: learner is not ready");
@@ -59,7 +59,7 @@ final class RefusalLog {
      * @param request null if no valid request has arrived
      * @param localId this member's ID
      */
-    static void refused(
+    static void logIfNeeded(
             @Nullable Object request, Headers headers, Status status, long localId, Log log) {
         String error = String.valueOf(status.getDescription());
         if (error.equals(WRONG_TOKEN)) {

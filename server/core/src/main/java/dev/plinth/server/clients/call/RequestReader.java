@@ -11,33 +11,38 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Receives the requests of a call, and charges them to the call's {@link Permit} while they arrive.
- * It closes the permit when the call ends. It runs on the call's event loop.
+ * Receives the requests of a call. While they arrive, it <em>charges</em> them: it counts their
+ * memory in the call's {@link Permit}, which tracks what the call holds of the member's limits. It
+ * closes the permit when the call ends. It runs on the call's event loop.
+ *
+ * <p>A long unary request first waits for an <em>early turn</em> in the scheduler, and for a
+ * reservation of memory. Only then may the client send it.
  *
  * <p>While the process has keyspaces, a complete request is also charged if no reservation covers
- * it: a request on a stream, a compressed request, or one that has lost its memory because it
- * stopped arriving. Thousands of them could otherwise wait on the heap.
+ * it. That applies to a request on a stream, a compressed request, and a request that has lost its
+ * reservation because it stalled. Thousands of them could otherwise wait on the heap.
  */
 public abstract class RequestReader implements Call.Listener, Permit.Holder, ArrivingRequest.Owner {
     /**
      * This much of a request needs no charge of its own, because the charge for a keyspace's open
      * call covers it.
      */
-    static final int FREE_BYTES = 4 << 10;
+    static final int UNCHARGED_BYTES_MAX = 4 << 10;
 
     protected final Call call;
     protected final Permit permit;
     private final MemoryBudget memory;
 
     /**
-     * Lets a request arrive once it has the turn of {@link #takeEarlyTurnOrWait(int)}; null unless
-     * it waits for that turn.
+     * What to run when the wait in {@link #takeEarlyTurnOrWait(int)} is over: it lets the client
+     * send the request. Null unless the call is in that wait.
      */
-    private @Nullable Runnable arrival;
+    private @Nullable Runnable afterEarlyTurn;
 
     /**
-     * Charges the copies that a keyspace's lock or election makes of a request of the given length,
-     * and returns false if it has refused the call. Null for all other calls.
+     * Set only for a keyspace's lock and election calls, which keep copies of their request. It
+     * takes the request's length, charges those copies, and returns false if it has refused the
+     * call.
      */
     private @Nullable IntPredicate tryChargeCopies;
 
@@ -71,8 +76,8 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     protected abstract void resume();
 
     /**
-     * Whether a request waits for its memory before it arrives. False by default, as for streams;
-     * the readers of unary calls return true.
+     * Whether a request must wait for its reservation of memory before the client may send it. True
+     * for unary calls, and false for streams.
      */
     boolean waitsForMemory() {
         return false;
@@ -87,7 +92,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     }
 
     /** Called whenever a wait for a turn or a rate limit is over. */
-    void waited() {}
+    void onWaitOver() {}
 
     /** Ends the whole call. */
     public void fail(Status status) {
@@ -104,40 +109,43 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     }
 
     @Override
-    public final Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+    public final Call.MemoryState onLengthAnnounced(
+            int length, @Nullable LongSupplier connectionBytes) {
         announcedBytes = length;
         boolean isSmall = length <= ArrivingRequest.SMALL_BYTES;
-        if (permit.arriving() == null && !isSmall && memory.isBounded()) {
+        if (permit.arrivingRequest() == null && !isSmall && memory.isBounded()) {
             permit.holdArriving(
                     new ArrivingRequest(memory, /* owner= */ waitsForMemory() ? this : null));
         }
-        ArrivingRequest arriving = permit.arriving();
+        ArrivingRequest arriving = permit.arrivingRequest();
         if (!isSmall && !takeEarlyTurnOrWait(length)) {
             // While it waits for its turn, the request takes neither heap nor a reservation that
             // others could wait for.
             if (arriving != null) {
-                arriving.postpone(length);
+                arriving.postponeReservation(length);
             }
-            arrival = () -> arriveLate(length, connectionBytes);
-            return Call.Memory.AWAITED;
+            afterEarlyTurn = () -> reserveAfterEarlyTurn(length, connectionBytes);
+            return Call.MemoryState.AWAITED;
         }
-        if (arriving != null && !arriving.admits(length, connectionBytes)) {
+        if (arriving != null && !arriving.reserveOrWait(length, connectionBytes)) {
             permit.giveUpTurn();
-            return Call.Memory.AWAITED;
+            return Call.MemoryState.AWAITED;
         }
-        return arriving != null && waitsForMemory() ? Call.Memory.RESERVED : Call.Memory.UNRESERVED;
+        return arriving != null && waitsForMemory()
+                ? Call.MemoryState.RESERVED
+                : Call.MemoryState.UNRESERVED;
     }
 
     /**
      * Reserves the memory for a request that has had to wait for its early turn, and lets it
      * arrive.
      */
-    private void arriveLate(int length, @Nullable LongSupplier connectionBytes) {
-        ArrivingRequest arriving = permit.arriving();
+    private void reserveAfterEarlyTurn(int length, @Nullable LongSupplier connectionBytes) {
+        ArrivingRequest arriving = permit.arrivingRequest();
         if (arriving == null) {
-            call.memoryChanged(Call.Memory.UNRESERVED);
-        } else if (arriving.admits(length, connectionBytes)) {
-            call.memoryChanged(Call.Memory.RESERVED);
+            call.setMemoryState(Call.MemoryState.UNRESERVED);
+        } else if (arriving.reserveOrWait(length, connectionBytes)) {
+            call.setMemoryState(Call.MemoryState.RESERVED);
         } else {
             permit.giveUpTurn();
         }
@@ -152,16 +160,16 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     public final boolean takeEarlyTurnOrWait(int length, Runnable next) {
         boolean hasTurn = takeEarlyTurnOrWait(length);
         if (!hasTurn) {
-            arrival = next;
+            afterEarlyTurn = next;
         }
         return hasTurn;
     }
 
     @Override
     public final void resumeAfterWait() {
-        waited();
-        Runnable waiting = arrival;
-        arrival = null;
+        onWaitOver();
+        Runnable waiting = afterEarlyTurn;
+        afterEarlyTurn = null;
         if (waiting == null) {
             resume();
         } else {
@@ -170,29 +178,33 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     }
 
     @Override
-    public final void admitted() {
-        call.memoryChanged(Call.Memory.RESERVED);
+    public final void onMemoryReserved() {
+        call.setMemoryState(Call.MemoryState.RESERVED);
     }
 
     @Override
-    public final void reclaimed() {
-        call.memoryChanged(Call.Memory.UNRESERVED);
+    public final void onMemoryReclaimed() {
+        call.setMemoryState(Call.MemoryState.UNRESERVED);
     }
 
     @Override
-    public final void later(Runnable task) {
-        call.later(task);
+    public final void runLater(Runnable task) {
+        call.runLater(task);
     }
 
     @Override
-    public final void arrived(int bytes) {
-        ArrivingRequest arriving = permit.arriving();
+    public final void onBytesArrived(int bytes) {
+        ArrivingRequest arriving = permit.arrivingRequest();
         if (arriving == null) {
             return;
         }
         arriving.received(bytes);
-        // Beside keyspaces, even a long request that never waits, as on a stream, may be refused.
-        if (permit.sharesHeap() && !isRefused && !waitsForMemory() && announcedBytes > FREE_BYTES) {
+        // In a process with keyspaces, a long request may be refused even if it never waits for
+        // memory, as on a stream.
+        if (permit.sharesHeap()
+                && !isRefused
+                && !waitsForMemory()
+                && announcedBytes > UNCHARGED_BYTES_MAX) {
             try {
                 arriving.checkRoom();
             } catch (RefusedException reason) {
@@ -207,14 +219,14 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     }
 
     @Override
-    public final void message(byte[] array, int offset, int length) {
+    public final void onMessage(byte[] array, int offset, int length) {
         if (tryChargeCopies != null && !tryChargeCopies.test(length)) {
             return;
         }
-        ArrivingRequest arriving = permit.arriving();
+        ArrivingRequest arriving = permit.arrivingRequest();
         if (arriving != null) {
             // The request has left the network's buffers, so release the charge for them.
-            arriving.read();
+            arriving.releaseUnreservedBytes();
         }
         if (!isRefused && (!permit.sharesHeap() || tryChargeRest(length))) {
             received(array, offset, length);
@@ -229,13 +241,13 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         // This is a unary call from within the process. The gateway charges the body of such a call
         // itself.
         if (announcedBytes < 0 && waitsForMemory()) {
-            permit.chargedByGateway(length);
+            permit.recordGatewayCharge(length);
             return true;
         }
-        ArrivingRequest arriving = permit.arriving();
+        ArrivingRequest arriving = permit.arrivingRequest();
         long bytes = length - (arriving == null ? 0 : arriving.heldBytes());
         try {
-            if (bytes > FREE_BYTES) {
+            if (bytes > UNCHARGED_BYTES_MAX) {
                 permit.chargeUncovered(bytes);
             }
             return true;
@@ -249,7 +261,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
      * Closes the permit. To do more at the end, override {@link #closed}, which the permit calls.
      */
     @Override
-    public final void ended() {
+    public final void onEnded() {
         permit.close();
     }
 }

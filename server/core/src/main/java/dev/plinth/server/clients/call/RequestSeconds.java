@@ -21,13 +21,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Records the metric {@code etcd_server_request_duration_seconds}, for reads and for requests that
- * go through the log. As in etcd, a write succeeds here if the log has applied it, even with an
- * error such as a missing lease, and an invalid request does not count. So alerts on {@code
+ * go through the log. As in etcd, a write counts as a success if its entry was applied, even with
+ * an error such as a missing lease. An invalid request is not recorded at all. So alerts on {@code
  * success="false"} are about the cluster, and not about its clients. Any thread.
  */
 final class RequestSeconds {
-    /** The error texts of invalid requests. */
-    private static final Set<String> NOT_COUNTED =
+    private static final Set<String> INVALID_REQUEST_TEXTS =
             Stream.of(
                             EtcdError.KEY_NOT_PROVIDED,
                             EtcdError.VALUE_PROVIDED,
@@ -70,18 +69,20 @@ final class RequestSeconds {
      * Whether an error is that of an invalid request. Only the start of its text is compared,
      * because details may follow etcd's text.
      */
-    private static boolean isNotCounted(Status status) {
-        return NOT_COUNTED.stream().anyMatch(String.valueOf(status.getDescription())::startsWith);
+    private static boolean isInvalidRequest(Status status) {
+        return INVALID_REQUEST_TEXTS.stream()
+                .anyMatch(String.valueOf(status.getDescription())::startsWith);
     }
 
     /** Records a call that has ended after {@code nanos}, unless the metric leaves it out. */
-    void ended(MethodDescriptor<?, ?> method, @Nullable Object request, Status status, long nanos) {
+    void record(
+            MethodDescriptor<?, ?> method, @Nullable Object request, Status status, long nanos) {
         boolean isReadTxn = request instanceof TxnRequest txn && RequestValidator.isReadOnly(txn);
         Series series = isReadTxn ? readTxn : seriesOf(method);
-        if (series == null || (!status.isOk() && isNotCounted(status))) {
+        if (series == null || (!status.isOk() && isInvalidRequest(status))) {
             return;
         }
-        boolean isSuccess = status.isOk() || (!series.isRead() && isFromTheLog(status));
+        boolean isSuccess = status.isOk() || (!series.isRead() && isApplyError(status));
         (isSuccess ? series.succeeded() : series.failed()).observeNanos(nanos);
     }
 
@@ -89,7 +90,7 @@ final class RequestSeconds {
      * Whether an error is of a kind that comes from applying the entry, so that the log itself has
      * worked.
      */
-    private static boolean isFromTheLog(Status status) {
+    private static boolean isApplyError(Status status) {
         return switch (status.getCode()) {
             case NOT_FOUND, FAILED_PRECONDITION, OUT_OF_RANGE, PERMISSION_DENIED -> true;
             // A request that is too large is refused before it reaches the log.

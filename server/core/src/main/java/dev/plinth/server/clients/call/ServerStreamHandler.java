@@ -33,11 +33,11 @@ public record ServerStreamHandler<Q>(
     }
 
     @Override
-    public void start(Q request, SingleRequest received) {
-        Call call = received.call();
-        StreamSender sender = new StreamSender(received);
+    public void start(Q request, SingleRequest receivedRequest) {
+        Call call = receivedRequest.call();
+        StreamSender sender = new StreamSender(receivedRequest);
         long startNanos = measurements.clock().monotonicNanos();
-        Status status = serve(received, request, sender);
+        Status status = serve(receivedRequest, request, sender);
         call.close(status);
         if (measurements.observers().isActive()) {
             Status reported = status.isOk() && call.isCancelled() ? Status.CANCELLED : status;
@@ -46,30 +46,30 @@ public record ServerStreamHandler<Q>(
                             reported, /* revision= */ 0, sender.sentBytes(), /* response= */ null);
             measurements
                     .observers()
-                    .ended(
+                    .reportCall(
                             new EndedCall(
                                     call,
                                     Client.of(call).origin(),
-                                    /* identified= */ null,
+                                    /* user= */ null,
                                     request,
                                     startNanos,
                                     result));
         }
     }
 
-    private Status serve(SingleRequest received, Q request, StreamSender sender) {
-        Call call = received.call();
+    private Status serve(SingleRequest receivedRequest, Q request, StreamSender sender) {
+        Call call = receivedRequest.call();
         try {
             guard.check(allowedOnLearner, call.headers());
             call.sendHeaders();
             method.prepare(request);
-            method.run(request, callers.await(received.permit()), sender);
+            method.run(request, callers.await(receivedRequest.permit()), sender);
             return Status.OK;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return EtcdError.STOPPED.status();
         } catch (RefusedException | RuntimeException | Error e) {
-            return CallGuard.status(call, e, measurements.log());
+            return CallGuard.statusOfFailure(call, e, measurements.log());
         }
     }
 }

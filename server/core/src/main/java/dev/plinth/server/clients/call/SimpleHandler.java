@@ -10,9 +10,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decodes the single request of a call, and starts a method without the checks, scheduling and
- * reporting of a {@link UnaryCall}. It serves three kinds of calls: those of locks and elections,
- * which make further calls for their client; those of gRPC's health service; and server streams,
- * which their {@link ServerStreamHandler} checks and reports.
+ * reporting of a {@link UnaryCall}. It serves:
+ *
+ * <ul>
+ *   <li>the calls of locks and elections, which make further calls for their client
+ *   <li>the calls of gRPC's health service
+ *   <li>server streams, because {@link ServerStreamHandler} does their checks and reporting
+ * </ul>
  *
  * @param executor runs the method; null for the call's event loop
  */
@@ -38,9 +42,9 @@ public record SimpleHandler<Q>(
                     @Override
                     public void start(SingleRequest request) {
                         try {
-                            method.start(request.take(decoder), request);
+                            method.start(request.takeDecoded(decoder), request);
                         } catch (RuntimeException | Error fault) {
-                            fail(CallGuard.status(call, fault, log));
+                            fail(CallGuard.statusOfFailure(call, fault, log));
                         }
                     }
 

@@ -40,14 +40,15 @@ public final class SingleRequest extends RequestReader {
             return 0;
         }
 
-        /** Whether the request waits for its memory before it arrives. */
+        /** Whether the request's body is read only once memory has been reserved for it. */
         default boolean waitsForMemory() {
             return false;
         }
 
         /**
-         * May take the call's turn in the scheduler before a long request arrives. Returns false if
-         * the request has to wait. The default takes no turn.
+         * Gives the method a chance to take the call's turn in the scheduler before the body of a
+         * long request is read. Returns false if the request has to wait. The default takes no
+         * turn.
          */
         default boolean takeEarlyTurnOrWait(int length) {
             return true;
@@ -59,23 +60,24 @@ public final class SingleRequest extends RequestReader {
         }
 
         /**
-         * Continues a method without an executor after a wait for a turn or a rate limit, which the
-         * method has begun itself.
+         * Continues a method that has suspended itself to wait for a turn or a rate limit. Only
+         * methods without an executor get this call.
          */
         default void resume() {}
 
         /** Called whenever a wait for a turn or a rate limit is over. */
-        default void waited() {}
+        default void onWaitOver() {}
 
         /** Called once, when the call has ended. */
         default void closed() {}
     }
 
     /**
-     * The most memory that the cancelled calls of one connection may take in the queues of
-     * executors. Beyond that, its new calls for an executor are refused. HTTP/2's limit of
-     * concurrent streams does not count cancelled calls, so while the threads are busy, a client
-     * could fill the heap by starting and cancelling them.
+     * A call is <i>abandoned</i> if it is cancelled but still in an executor's queue. This is the
+     * most memory that the abandoned calls of one connection may take. Beyond that, its new calls
+     * for an executor are refused. HTTP/2's limit of concurrent streams does not count cancelled
+     * calls, so while the threads are busy, a client could fill the heap by starting and cancelling
+     * them.
      */
     static final int ABANDONED_BYTES_MAX = 8 << 20;
 
@@ -98,7 +100,7 @@ public final class SingleRequest extends RequestReader {
     /**
      * Lets the sending thread wait for the client. Null until {@link #awaitRoom} is first called.
      */
-    private volatile @Nullable Backpressure room;
+    private volatile @Nullable Backpressure backpressure;
 
     /**
      * @param executor runs the method; null for the call's event loop
@@ -117,7 +119,7 @@ public final class SingleRequest extends RequestReader {
     }
 
     @Override
-    public byte[] arrayFor(int bytes) {
+    public byte[] allocateArray(int bytes) {
         return method.arrayFor(bytes);
     }
 
@@ -138,8 +140,8 @@ public final class SingleRequest extends RequestReader {
     }
 
     @Override
-    void waited() {
-        method.waited();
+    void onWaitOver() {
+        method.onWaitOver();
     }
 
     @Override
@@ -179,17 +181,17 @@ public final class SingleRequest extends RequestReader {
     }
 
     /** Decodes the request. The call no longer keeps its bytes. */
-    <Q> Q take(RequestDecoder<Q> decoder) {
+    <Q> Q takeDecoded(RequestDecoder<Q> decoder) {
         return decoder.decode(takeArray(), offset, length);
     }
 
     @Override
-    public void halfClosed() {
-        ArrivingRequest arriving = permit.arriving();
+    public void onHalfClose() {
+        ArrivingRequest arriving = permit.arrivingRequest();
         if (arriving != null) {
             // The client has nothing more to send, so the budget need not check that it keeps
             // sending.
-            arriving.arrived();
+            arriving.markComplete();
         }
         if (length < 0) {
             fail(Status.INTERNAL.withDescription("Half-closed without a request"));
@@ -255,7 +257,7 @@ public final class SingleRequest extends RequestReader {
     private void countAbandoned(int calls) {
         Client.of(call)
                 .abandonedBytes()
-                .addAndGet((long) calls * (CALL_BYTES + call.headers().bytes()));
+                .addAndGet((long) calls * (CALL_BYTES + call.headers().estimatedBytes()));
     }
 
     /**
@@ -265,17 +267,17 @@ public final class SingleRequest extends RequestReader {
      * @return false if the receiver has disconnected
      */
     public boolean awaitRoom() throws InterruptedException {
-        Backpressure own = room;
+        Backpressure own = backpressure;
         if (own == null) {
             own = new Backpressure(call::isReady, () -> call.isCancelled() || permit.isClosed());
-            room = own;
+            backpressure = own;
         }
         return own.awaitRoom();
     }
 
     @Override
-    public void ready() {
-        Backpressure own = room;
+    public void onReady() {
+        Backpressure own = backpressure;
         if (own != null) {
             own.signal();
         }
@@ -288,7 +290,7 @@ public final class SingleRequest extends RequestReader {
             countAbandoned(/* calls= */ 1);
         }
         // Wake a thread that waits in awaitRoom.
-        ready();
+        onReady();
         method.closed();
     }
 }

@@ -5,7 +5,7 @@ import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.activity.KeptRequest;
+import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
@@ -36,31 +36,34 @@ import org.jspecify.annotations.Nullable;
  * are spread over the second: a line can take half a millisecond, on a thread that all clients wait
  * for.
  *
- * <p>The calls of a greedy client are slow by design, because they wait for their turn. Far fewer
- * of those are logged, which leaves the lines to other clients.
+ * <p>If a client exceeds its fair share, the scheduler holds its calls back, so they are slow by
+ * design. Far fewer of those are logged, which leaves the lines to other clients.
  */
 public final class SlowCalls {
     static final int LINES_PER_SECOND_MAX = 100;
 
-    /** The most lines of one kind in a burst; see {@link Allowance}. */
-    static final int LINES_IN_A_ROW_MAX = 5;
+    /** The most lines of one kind in a burst; see {@link LineLimit}. */
+    static final int BURST_LINES_MAX = 5;
 
     /**
-     * The most logged calls per second that have spent most of their time waiting for their turn.
+     * The limit per second for logging calls that the scheduler has held back for most of their
+     * time.
      */
     static final int HELD_BACK_PER_SECOND_MAX = 5;
 
-    /** The most logged calls per second of all stores under one {@link SharedLimit} together. */
+    /**
+     * The limit of logged calls per second for all stores under one {@link SharedLimit} together.
+     */
     static final int SHARED_CALLS_PER_SECOND_MAX = 20;
 
     /**
-     * The most logged calls per second of each store under a {@link SharedLimit}, so that a store
-     * with a flood of slow calls leaves lines to the others.
+     * The limit of logged calls per second for each store under a {@link SharedLimit}, so that a
+     * store with a flood of slow calls leaves lines to the others.
      */
-    static final int SHARING_STORE_CALLS_PER_SECOND_MAX = 5;
+    static final int STORE_CALLS_PER_SECOND_MAX = 5;
 
     private static final long SECOND_NANOS = 1_000_000_000L;
-    private static final long TRACE_NANOS = 100_000_000L;
+    private static final long TRACE_THRESHOLD_NANOS = 100_000_000L;
 
     /** etcd's names for the operations whose steps are logged. */
     private static final Map<String, String> OPERATIONS =
@@ -72,12 +75,12 @@ public final class SlowCalls {
                     "etcdserverpb.KV/Compact", "compact");
 
     private final Clock clock;
-    private final long thresholdNanos;
+    private final long warningThresholdNanos;
     private final Log log;
-    private final RequestSeconds seconds;
-    private final Allowance traces = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
-    private final Allowance warnings;
-    private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, /* inARow= */ 1);
+    private final RequestSeconds durationMetric;
+    private final LineLimit traceLimit = new LineLimit(LINES_PER_SECOND_MAX, BURST_LINES_MAX);
+    private final LineLimit warningLimit;
+    private final LineLimit heldBackLimit = new LineLimit(HELD_BACK_PER_SECOND_MAX, /* burst= */ 1);
     private volatile @Nullable SlowCallRecorder recorder;
 
     /** Whether a slow call that ends at a given time may be logged at all. */
@@ -88,33 +91,32 @@ public final class SlowCalls {
      * calls of all of them are slow, and their own limits add up to thousands of lines a second.
      */
     public static final class SharedLimit {
-        private final Allowance calls =
-                new Allowance(SHARED_CALLS_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
+        private final LineLimit calls = new LineLimit(SHARED_CALLS_PER_SECOND_MAX, BURST_LINES_MAX);
 
         /** Puts a store under this limit. */
         public void add(SlowCalls store) {
-            Allowance own = new Allowance(SHARING_STORE_CALLS_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
-            store.isWithinShare = now -> own.take(now) && calls.take(now);
+            LineLimit own = new LineLimit(STORE_CALLS_PER_SECOND_MAX, BURST_LINES_MAX);
+            store.isWithinShare = now -> own.tryAcquire(now) && calls.tryAcquire(now);
         }
     }
 
     /**
-     * Limits the lines of one kind to {@code inARow} in each period. The period is so long that
-     * this gives {@code perSecond} lines a second.
+     * Limits the lines of one kind to {@code burst} in each period. The length of the period is
+     * chosen so that this gives {@code perSecond} lines a second.
      */
-    private static final class Allowance {
+    private static final class LineLimit {
         private final int linesMax;
         private final long periodNanos;
         private long period;
         private int lines;
 
-        Allowance(int perSecond, int inARow) {
-            this.linesMax = inARow;
-            this.periodNanos = SECOND_NANOS * inARow / perSecond;
+        LineLimit(int perSecond, int burst) {
+            this.linesMax = burst;
+            this.periodNanos = SECOND_NANOS * burst / perSecond;
         }
 
         /** Counts a line, and returns whether it may be logged. */
-        synchronized boolean take(long nowNanos) {
+        synchronized boolean tryAcquire(long nowNanos) {
             long nowPeriod = Math.floorDiv(nowNanos, periodNanos);
             lines = nowPeriod == period ? lines + 1 : 1;
             period = nowPeriod;
@@ -123,23 +125,26 @@ public final class SlowCalls {
     }
 
     /**
-     * @param thresholdNanos log calls that take longer than this
+     * @param warningThresholdNanos log calls that take longer than this
      */
-    public SlowCalls(Clock clock, long thresholdNanos, Metrics metrics, Log log) {
-        this.seconds = new RequestSeconds(metrics);
+    public SlowCalls(Clock clock, long warningThresholdNanos, Metrics metrics, Log log) {
+        this.durationMetric = new RequestSeconds(metrics);
         this.clock = clock;
-        this.thresholdNanos = thresholdNanos;
+        this.warningThresholdNanos = warningThresholdNanos;
         this.log = log;
         // An operator who sets a threshold below 100 ms wants to see whole bursts.
-        int inARow = thresholdNanos < TRACE_NANOS ? LINES_PER_SECOND_MAX : LINES_IN_A_ROW_MAX;
-        this.warnings = new Allowance(LINES_PER_SECOND_MAX, inARow);
+        int burst =
+                warningThresholdNanos < TRACE_THRESHOLD_NANOS
+                        ? LINES_PER_SECOND_MAX
+                        : BURST_LINES_MAX;
+        this.warningLimit = new LineLimit(LINES_PER_SECOND_MAX, burst);
     }
 
     /**
      * Sets the recorder that is told about each read and write, and that explains a slow one in the
      * log field {@code breakdown}.
      */
-    public void recordWith(SlowCallRecorder newRecorder) {
+    public void setRecorder(SlowCallRecorder newRecorder) {
         recorder = newRecorder;
     }
 
@@ -160,9 +165,9 @@ public final class SlowCalls {
      * @param startNanos when the call arrived
      * @param readableNanos when its read could begin, or its write was proposed; 0 if it did
      *     neither
-     * @param foundNanos when its read was complete; 0 if there was none
+     * @param readDoneNanos when its read was complete; 0 if there was none
      */
-    void responded(
+    void record(
             Call call,
             @Nullable Object request,
             @Nullable EncodedResponse response,
@@ -170,33 +175,33 @@ public final class SlowCalls {
             long waitedNanos,
             long startNanos,
             long readableNanos,
-            long foundNanos) {
+            long readDoneNanos) {
         long now = clock.monotonicNanos();
         long nanos = now - startNanos;
-        seconds.ended(call.method(), request, status, nanos);
+        durationMetric.record(call.method(), request, status, nanos);
         SlowCallRecorder currentRecorder = recorder;
         if (currentRecorder != null && readableNanos != 0) {
-            currentRecorder.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
+            currentRecorder.record(startNanos, readableNanos, readDoneNanos, now, status.isOk());
         }
-        boolean isSlow = nanos > Math.min(TRACE_NANOS, thresholdNanos);
+        boolean isSlow = nanos > Math.min(TRACE_THRESHOLD_NANOS, warningThresholdNanos);
         if (!isSlow
-                || (waitedNanos > nanos / 2 && !heldBack.take(now))
+                || (waitedNanos > nanos / 2 && !heldBackLimit.tryAcquire(now))
                 || !isWithinShare.test(now)) {
             return;
         }
-        boolean isTraced = nanos > TRACE_NANOS && traces.take(now);
-        boolean isWarned = nanos > thresholdNanos && warnings.take(now);
+        boolean isTraced = nanos > TRACE_THRESHOLD_NANOS && traceLimit.tryAcquire(now);
+        boolean isWarned = nanos > warningThresholdNanos && warningLimit.tryAcquire(now);
         if ((!isTraced && !isWarned) || !log.isLoggable(System.Logger.Level.WARNING)) {
             return;
         }
         Instant start = Instant.ofEpochMilli(clock.wallMillis() - nanos / 1_000_000);
-        Object message = request instanceof KeptRequest kept ? kept.message() : request;
-        CallTimes times = new CallTimes(startNanos, readableNanos, foundNanos);
+        Object message = request instanceof LazilyDecodedRequest kept ? kept.message() : request;
+        CallTimes times = new CallTimes(startNanos, readableNanos, readDoneNanos);
         String breakdown =
                 currentRecorder == null
                         ? ""
                         : currentRecorder.explain(
-                                startNanos, readableNanos, foundNanos, now, status.isOk());
+                                startNanos, readableNanos, readDoneNanos, now, status.isOk());
         if (isTraced) {
             trace(call.method().getFullMethodName(), message, start, times, now, breakdown);
         }
@@ -254,11 +259,11 @@ public final class SlowCalls {
         if (operation == null) {
             return;
         }
-        long nanos = endNanos - times.start();
+        long nanos = endNanos - times.startNanos();
         // Identifies the lines that belong to the same call, like etcd's random number.
-        String name = "trace[" + (times.start() & Integer.MAX_VALUE) + "]";
+        String name = "trace[" + (times.startNanos() & Integer.MAX_VALUE) + "]";
         List<String> steps = new ArrayList<>();
-        if (times.found() == 0) {
+        if (times.readDoneNanos() == 0) {
             // The call has completed no read, so it is logged as a write.
             steps.add(step(name, "process raft request", nanos));
         } else {
@@ -266,13 +271,13 @@ public final class SlowCalls {
                     step(
                             name,
                             "agreement among raft nodes before linearized reading",
-                            times.readable() - times.start()));
+                            times.readableNanos() - times.startNanos()));
             steps.add(
                     step(
                             name,
                             "range keys from index and store",
-                            times.found() - times.readable()));
-            steps.add(step(name, "send answer", endNanos - times.found()));
+                            times.readDoneNanos() - times.readableNanos()));
+            steps.add(step(name, "send answer", endNanos - times.readDoneNanos()));
         }
         Object[] fields = {
             "detail",

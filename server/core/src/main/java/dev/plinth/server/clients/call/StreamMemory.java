@@ -13,22 +13,23 @@ import java.util.concurrent.ExecutionException;
  */
 public final class StreamMemory implements AutoCloseable {
     private final Reservation reservation;
-    private final CompletableFuture<?> end;
+    private final CompletableFuture<?> callEnded;
 
     /** The latest wait of {@link #reserve}. The end of the call completes it with false. */
     private volatile CompletableFuture<Boolean> granted = new CompletableFuture<>();
 
     public StreamMemory(MemoryBudget memory, StreamSender sender) {
         this.reservation = new Reservation(memory, MemoryBudget.Use.READS);
-        this.end = sender.end();
+        this.callEnded = sender.whenCallEnds();
         // Let the budget end the call if its client stops reading while others wait.
-        reservation.dependsOn(sender.call());
-        var _ = end.thenRun(() -> granted.complete(false));
+        reservation.holdUntilRead(sender.call());
+        var _ = callEnded.thenRun(() -> granted.complete(false));
     }
 
     /**
-     * Holds exactly this much, or returns false and keeps what it has. A stream that holds some
-     * memory already goes ahead of the waiting calls.
+     * Tries to change the reservation to exactly {@code bytes}. Returns false, and keeps the
+     * reservation as it is, if there is no room. A stream that already holds some memory goes ahead
+     * of the waiting calls.
      */
     public boolean tryReserve(long bytes) {
         reservation.shrinkTo(bytes);
@@ -47,7 +48,7 @@ public final class StreamMemory implements AutoCloseable {
         release();
         CompletableFuture<Boolean> wait = new CompletableFuture<>();
         granted = wait;
-        if (end.isDone()) {
+        if (callEnded.isDone()) {
             return false;
         }
         reservation.await(bytes, () -> wait.complete(true), wait::completeExceptionally);
@@ -72,6 +73,6 @@ public final class StreamMemory implements AutoCloseable {
      */
     @Override
     public void close() {
-        var _ = end.thenRun(reservation::close);
+        var _ = callEnded.thenRun(reservation::close);
     }
 }

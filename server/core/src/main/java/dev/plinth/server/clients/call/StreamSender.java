@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
  * Sends a server stream as fast as the receiver accepts it. The thread that uses it must be allowed
  * to block.
  *
- * <p>{@link #send} waits until the call has little unsent data. To create large messages only then,
- * call {@link #awaitRoom} first.
+ * <p>{@link #send} waits for <em>room</em>, which means that the call has little unsent data. To
+ * avoid holding a large message during that wait, call {@link #awaitRoom} before creating it.
  */
 public final class StreamSender {
     private final SingleRequest request;
@@ -33,8 +33,8 @@ public final class StreamSender {
     }
 
     /**
-     * Sends a message without waiting for room. A sender uses this while it holds a turn in the
-     * scheduler, which it must not keep while it waits for its client.
+     * Sends a message without waiting for room. Use this while holding a turn of the scheduler,
+     * because a turn must not be held during a wait for the client.
      */
     public void sendAtOnce(EncodedResponse response) {
         sentBytes += response.size();
@@ -45,7 +45,7 @@ public final class StreamSender {
      * Returns a future that completes at the end of the call, when no message waits for the
      * receiver any more. Call this at most once.
      */
-    CompletableFuture<?> end() {
+    CompletableFuture<?> whenCallEnds() {
         CompletableFuture<Boolean> end = new CompletableFuture<>();
         request.permit().whenClosed(() -> end.complete(true));
         return end;

@@ -35,7 +35,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
                 SlowCalls slowCalls,
                 CallObservers observers,
                 MemoryBudget memory) {
-            this(member, slowCalls, observers, memory, UnaryScheduler.OPEN);
+            this(member, slowCalls, observers, memory, UnaryScheduler.UNLIMITED);
         }
     }
 
@@ -57,10 +57,10 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     private final Shared shared;
     private final long startNanos;
 
-    // When a read could begin, and when it was complete; 0 if there was none. For a write,
-    // readableNanos is when it was proposed.
-    private volatile long readableNanos;
-    private volatile long foundNanos;
+    // workStartNanos is when a read began or a write was proposed. readDoneNanos is when a read was
+    // complete. Each is 0 if that has not happened.
+    private volatile long workStartNanos;
+    private volatile long readDoneNanos;
 
     /**
      * The request, for observers and the log. Set before the method starts, and perhaps again
@@ -71,7 +71,9 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     /** Whether somebody observed calls when this one began. */
     private final boolean isObserved;
 
-    /** The user of {@link #madeBy}. Set before the call is passed to another thread. */
+    /**
+     * The user's name, from {@link #recordUser}. Set before the call is passed to another thread.
+     */
     private @Nullable String user;
 
     private volatile boolean responded;
@@ -132,7 +134,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
      * Records that the call has asked for its turn. The {@link UnaryScheduler} sees a call again
      * after each wait, and must not ask twice.
      */
-    public final void asksForTurn() {
+    public final void markAskedForTurn() {
         hasAskedForTurn = true;
     }
 
@@ -145,7 +147,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
      * limit.
      */
     @Override
-    public final void waited() {
+    public final void onWaitOver() {
         waitedNanos = shared.slowCalls().nowNanos() - startNanos;
     }
 
@@ -156,7 +158,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
 
     @Override
     public final Runnable awaitTurn(long bytes) throws InterruptedException {
-        return shared.scheduler().awaitPiece(call, bytes);
+        return shared.scheduler().awaitTurnForPiece(call, bytes);
     }
 
     /**
@@ -166,10 +168,10 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
      * @param bytes the size of the response; 0 if it is read from the store only while it is sent
      * @param readNanos how long the read took; 0 for a write
      */
-    protected void worked(long bytes, long readNanos) {}
+    protected void onWorkDone(long bytes, long readNanos) {}
 
     /** Stores the request, for the observers and the log of slow calls. */
-    public void asks(Object newRequest) {
+    public void recordRequest(Object newRequest) {
         request = newRequest;
     }
 
@@ -177,23 +179,23 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
      * Records the call's user for the observers. They cannot look the user up afterwards, because
      * the call may invalidate its own token.
      */
-    public void madeBy(String name) {
+    public void recordUser(String name) {
         user = name;
     }
 
     /** Records when a read began and when it was complete, for the log of slow calls. */
-    public void read(long begunNanos, long doneNanos) {
-        readableNanos = begunNanos;
-        foundNanos = doneNanos;
+    public void recordReadTimes(long begunNanos, long doneNanos) {
+        workStartNanos = begunNanos;
+        readDoneNanos = doneNanos;
     }
 
     /** Records that a write is about to be proposed, for the log of slow calls. */
-    public void proposing() {
-        readableNanos = shared.slowCalls().nowNanos();
+    public void recordProposalTime() {
+        workStartNanos = shared.slowCalls().nowNanos();
     }
 
     /** Whether the call is made within this process: by the JSON gateway, or by another service. */
-    public boolean isOfGateway() {
+    public boolean isInProcess() {
         // Only gRPC connections count their unread responses.
         return Client.of(call).unread() == null;
     }
@@ -203,7 +205,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         if (permit.isSuspended() && isCancelled()) {
             // The call was cancelled while it waited, so no code will resume it. Failing it here
             // lets the observers see it.
-            waited();
+            onWaitOver();
             fail(Status.CANCELLED);
         }
     }
@@ -227,10 +229,10 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
 
     /** Sends a response that consists of {@code body} and a header with {@code revision}. */
     public void respond(long revision, ResponseBody body) {
-        respond(message(revision, body));
+        respond(withHeader(revision, body));
     }
 
-    private EncodedResponse message(long revision, ResponseBody body) {
+    private EncodedResponse withHeader(long revision, ResponseBody body) {
         LocalMember member = shared.member();
         return EncodedResponse.of(
                 member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
@@ -245,8 +247,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
             return;
         }
         permit.countAgainstLimits(response.size());
-        long readNanos = foundNanos == 0 ? 0 : foundNanos - readableNanos;
-        worked(response.isPaced() ? 0 : response.size(), readNanos);
+        long readNanos = readDoneNanos == 0 ? 0 : readDoneNanos - workStartNanos;
+        onWorkDone(response.isPaced() ? 0 : response.size(), readNanos);
         int size = response.size();
         if (response.isPaced()) {
             // The body is read from the store in pieces while it is sent. Each piece takes a turn
@@ -260,8 +262,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         } finally {
             permit.endTurn(/* isMeasured= */ true);
         }
-        // Keep only the response's own size, because the client decides how long it is held. A
-        // short response needs no charge.
+        // Shrink the reservation to the response's own size, because a slow client can hold it for
+        // long. A short response needs no charge.
         permit.shrinkResponseTo(size < UnreadResponses.COUNTED_BYTES_MIN ? 0 : size);
         report(response, Status.OK);
     }
@@ -276,11 +278,11 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
      * @param bodyBytes size of the response without its header
      * @return whether it is too large
      */
-    public boolean refusesSize(long revision, long bodyBytes) {
+    public boolean refuseIfTooLarge(long revision, long bodyBytes) {
         if (bodyBytes <= Integer.MAX_VALUE - EncodedResponse.HEADER_BYTES_MAX) {
             return false;
         }
-        long bytes = bodyBytes + message(revision, ResponseBody.EMPTY).size();
+        long bytes = bodyBytes + withHeader(revision, ResponseBody.EMPTY).size();
         if (bytes <= Integer.MAX_VALUE) {
             return false;
         }
@@ -296,7 +298,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
 
     /** Ends the call with the status for an exception. Logs it if it is an internal error. */
     public void failWith(Throwable fault) {
-        fail(CallGuard.status(call, fault, shared.slowCalls().log()));
+        fail(CallGuard.statusOfFailure(call, fault, shared.slowCalls().log()));
     }
 
     @Override
@@ -316,7 +318,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
             EndedCall.Result result =
                     response == null ? EndedCall.Result.of(status) : response.asResult();
             shared.observers()
-                    .ended(
+                    .reportCall(
                             new EndedCall(
                                     call,
                                     Client.of(call).origin(),
@@ -327,7 +329,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
                                     result));
         }
         if (!status.isOk()) {
-            RefusalLog.refused(
+            RefusalLog.logIfNeeded(
                     request,
                     call.headers(),
                     status,
@@ -335,14 +337,14 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
                     shared.slowCalls().log());
         }
         shared.slowCalls()
-                .responded(
+                .record(
                         call,
                         request,
                         response,
                         status,
                         waitedNanos,
                         startNanos,
-                        readableNanos,
-                        foundNanos);
+                        workStartNanos,
+                        readDoneNanos);
     }
 }

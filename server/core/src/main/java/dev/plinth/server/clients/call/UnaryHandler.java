@@ -25,14 +25,13 @@ public record UnaryHandler<Q>(
     }
 
     @Override
-    public Call.Listener start(Call begun) {
-        return new UnaryCall(begun, shared, executor) {
+    public Call.Listener start(Call newCall) {
+        return new UnaryCall(newCall, shared, executor) {
             @Override
             protected void run() throws RefusedException {
-                Q request = reader().take(decoder);
-                // Keep the request for the observers and the log of slow calls.
-                asks(request);
-                guard.check(allowedOnLearner, begun.headers());
+                Q request = reader().takeDecoded(decoder);
+                recordRequest(request);
+                guard.check(allowedOnLearner, newCall.headers());
                 method.start(request, this);
             }
         }.reader();

@@ -3,16 +3,16 @@ package dev.plinth.server.clients.call;
 import dev.plinth.server.rpc.Call;
 
 /**
- * The scheduler as a {@link UnaryCall} sees it. It holds back the calls that run on a pool, and the
- * pieces of long responses, until it is their turn.
+ * The part of the scheduler that a {@link UnaryCall} uses. The scheduler makes two kinds of work
+ * wait for their turn: calls that run on a thread pool, and the pieces of long responses.
  */
 public interface UnaryScheduler {
     /** Lets everything pass. */
-    UnaryScheduler OPEN = new UnaryScheduler() {};
+    UnaryScheduler UNLIMITED = new UnaryScheduler() {};
 
     /**
-     * Returns whether a call whose request has arrived may start its method now. If not, the call
-     * is refused, or this is asked again after a wait.
+     * Returns whether a call may run its handler now. If not, the scheduler either refuses the call
+     * or queues it. A queued call asks again after its wait.
      */
     default boolean admitOrWait(UnaryCall call) {
         return true;
@@ -22,7 +22,7 @@ public interface UnaryScheduler {
      * Blocks until a call has the turn to read the next {@code bytes} of a long response from the
      * store. Returns an action that ends this turn, which the caller must run after the read.
      */
-    default Runnable awaitPiece(Call call, long bytes) throws InterruptedException {
+    default Runnable awaitTurnForPiece(Call call, long bytes) throws InterruptedException {
         return () -> {};
     }
 }

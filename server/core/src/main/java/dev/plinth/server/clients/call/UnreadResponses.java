@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  * a proxy, which leaves the streams of slow clients unread on a connection that also carries
  * everyone's calls.
  *
- * <p>A waiting call continues when another call on the connection ends. There always is another
- * one: one with an unread response, or one that was just woken. Counting a response takes a lock
- * twice; a call with a short response only costs a volatile read. Thread-safe.
+ * <p>A waiting call continues when another call on the connection ends. Such a call always exists:
+ * it either has an unread response, or was just woken. Counting a response takes a lock twice; a
+ * call with a short response only costs a volatile read. Thread-safe.
  */
 public final class UnreadResponses {
 
@@ -42,19 +42,19 @@ public final class UnreadResponses {
     private static final int WOKEN_AT_ONCE = 2;
 
     private final long bytesMax;
-    private final SequencedMap<Permit, Runnable> waiting = new LinkedHashMap<>();
+    private final SequencedMap<Permit, Runnable> waitingCalls = new LinkedHashMap<>();
 
     private final Set<Runnable> waitingStreams = new LinkedHashSet<>();
 
-    private final ConnectionBacklog events = new ConnectionBacklog();
+    private final ConnectionBacklog watchBacklog = new ConnectionBacklog();
 
     /** The bytes of the unread responses, without parts. Written with the lock held. */
-    private volatile long bytes;
+    private volatile long unreadResponseBytes;
 
     private long unreadPartBytes;
 
     UnreadResponses() {
-        this(MemoryPlan.ofProcess().unreadBytes());
+        this(MemoryPlan.ofProcess().unreadBytesPerConnection());
     }
 
     public UnreadResponses(long bytesMax) {
@@ -65,18 +65,18 @@ public final class UnreadResponses {
      * A separate count of the connection's other unread watch messages, which are not sent in
      * parts. Only keyspaces use it.
      */
-    public ConnectionBacklog events() {
-        return events;
+    public ConnectionBacklog watchBacklog() {
+        return watchBacklog;
     }
 
     /** The bytes of the unread responses and of the unread parts together. */
     public synchronized long countedBytes() {
-        return bytes + unreadPartBytes;
+        return unreadResponseBytes + unreadPartBytes;
     }
 
     /** Whether new calls have to wait. */
     boolean isFull() {
-        return bytes >= bytesMax;
+        return unreadResponseBytes >= bytesMax;
     }
 
     /**
@@ -90,7 +90,7 @@ public final class UnreadResponses {
         if (!isFull() || permit.call().isCancelled()) {
             return true;
         }
-        waiting.put(permit, retry);
+        waitingCalls.put(permit, retry);
         return false;
     }
 
@@ -98,7 +98,7 @@ public final class UnreadResponses {
         // A cancelled call may have ended already, and then nobody would subtract its bytes.
         if (!permit.call().isCancelled()) {
             permit.unreadBytes += responseBytes;
-            bytes += responseBytes;
+            unreadResponseBytes += responseBytes;
         }
     }
 
@@ -108,23 +108,23 @@ public final class UnreadResponses {
      */
     void remove(Permit permit) {
         synchronized (this) {
-            waiting.remove(permit);
-            bytes -= permit.unreadBytes;
+            waitingCalls.remove(permit);
+            unreadResponseBytes -= permit.unreadBytes;
             permit.unreadBytes = 0;
         }
         wakeOthers();
     }
 
     /**
-     * Counts a part of a watch stream and returns true, unless too many bytes of earlier parts are
-     * unread.
+     * Counts a part of a watch response and returns true, unless too many bytes of earlier parts
+     * are unread.
      *
-     * @param othersMax the caller's own limit for the bytes of those earlier parts, which applies
-     *     besides the connection's
+     * @param earlierBytesMax the caller's own limit for the bytes of those earlier parts, which
+     *     applies besides the connection's
      * @param retry after a refusal, runs once when something has been read; must not take long
      */
-    public synchronized boolean tryAddPart(long partBytes, long othersMax, Runnable retry) {
-        if (unreadPartBytes >= bytesMax || unreadPartBytes > othersMax) {
+    public synchronized boolean tryAddPart(long partBytes, long earlierBytesMax, Runnable retry) {
+        if (unreadPartBytes >= bytesMax || unreadPartBytes > earlierBytesMax) {
             waitingStreams.add(retry);
             return false;
         }
@@ -159,7 +159,7 @@ public final class UnreadResponses {
 
     private void wakeOthers() {
         for (int i = 0; i < WOKEN_AT_ONCE; i++) {
-            Map.Entry<Permit, Runnable> next = next();
+            Map.Entry<Permit, Runnable> next = pollWaiter();
             if (next == null) {
                 return;
             }
@@ -173,7 +173,7 @@ public final class UnreadResponses {
         }
     }
 
-    private synchronized Map.@Nullable Entry<Permit, Runnable> next() {
-        return isFull() ? null : waiting.pollFirstEntry();
+    private synchronized Map.@Nullable Entry<Permit, Runnable> pollWaiter() {
+        return isFull() ? null : waitingCalls.pollFirstEntry();
     }
 }

@@ -16,12 +16,12 @@ public final class WarmUpStatus {
 
     private WarmUpStatus() {}
 
-    public static void addTo(StatusResponse.Builder status) {
+    public static void markWarmingUp(StatusResponse.Builder status) {
         UnknownFieldSet.Field field = UnknownFieldSet.Field.newBuilder().addVarint(1).build();
         status.mergeUnknownFields(UnknownFieldSet.newBuilder().addField(FIELD, field).build());
     }
 
-    public static boolean isIn(StatusResponse status) {
+    public static boolean isWarmingUp(StatusResponse status) {
         return status.getUnknownFields().hasField(FIELD);
     }
 }

@@ -24,20 +24,25 @@ import java.util.concurrent.Executor;
  * Binds the methods of etcd's gRPC services {@code Lock} and {@code Election} to {@link
  * LockService} and {@link ElectionService}. Each call runs on a thread that may block.
  *
- * @param own the member's key-value, watch and lease services, which locks and elections call
+ * @param localServices the member's key-value, watch and lease services, which locks and elections
+ *     call
  * @param background runs the calls, which wait for a long time
- * @param quota the store's limit for open calls, which is charged for the keys and values that
- *     these calls keep in memory
+ * @param quota the store's memory limit for open calls. The keys and values that these calls keep
+ *     in memory count against it
  */
 public record ConcurrencyServices(
-        LocalServices own, Executor background, MemoryBudget memory, CallQuota quota, Log log) {
+        LocalServices localServices,
+        Executor background,
+        MemoryBudget memory,
+        CallQuota quota,
+        Log log) {
     /** Computes the response. May block as long as necessary. */
     private interface Unary<Q, R> {
         R run(Q request, ContenderStore contenders) throws StatusException, InterruptedException;
     }
 
     /** The work of a call, from its request to its last response. */
-    private interface Body<Q> {
+    private interface CallHandler<Q> {
         void run(Q request, ContenderStore contenders, SingleRequest receiver)
                 throws StatusException, InterruptedException;
     }
@@ -50,19 +55,20 @@ public record ConcurrencyServices(
                 unary(ElectionGrpc.getProclaimMethod(), ElectionService::proclaim),
                 unary(ElectionGrpc.getLeaderMethod(), ElectionService::leader),
                 unary(ElectionGrpc.getResignMethod(), ElectionService::resign),
-                served(ElectionGrpc.getObserveMethod(), ElectionService::observe));
+                bind(ElectionGrpc.getObserveMethod(), ElectionService::observe));
     }
 
     private <Q extends Message, R extends Message> ServedMethod unary(
             MethodDescriptor<Q, R> method, Unary<Q, R> action) {
-        return served(
+        return bind(
                 method,
                 (request, contenders, receiver) ->
                         receiver.call()
                                 .respond(EncodedResponse.of(action.run(request, contenders))));
     }
 
-    private <Q extends Message> ServedMethod served(MethodDescriptor<Q, ?> method, Body<Q> body) {
+    private <Q extends Message> ServedMethod bind(
+            MethodDescriptor<Q, ?> method, CallHandler<Q> handler) {
         return new ServedMethod(
                 method,
                 new SimpleHandler<>(
@@ -70,13 +76,14 @@ public record ConcurrencyServices(
                         log,
                         background,
                         RequestDecoder.of(method),
-                        (request, receiver) -> run(body, request, receiver)));
+                        (request, receiver) -> run(handler, request, receiver)));
     }
 
-    private <Q> void run(Body<Q> body, Q request, SingleRequest receiver) {
-        ContenderStore contenders = new ContenderStore(new OwnCalls(own, receiver, quota));
+    private <Q> void run(CallHandler<Q> handler, Q request, SingleRequest receiver) {
+        ContenderStore contenders =
+                new ContenderStore(new OwnCalls(localServices, receiver, quota));
         try {
-            body.run(request, contenders, receiver);
+            handler.run(request, contenders, receiver);
         } catch (StatusException | StatusRuntimeException e) {
             // As in etcd, callers get the text of an error but not its code.
             String text = Objects.requireNonNullElse(Status.fromThrowable(e).getDescription(), "");

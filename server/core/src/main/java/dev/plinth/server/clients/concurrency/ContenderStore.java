@@ -40,39 +40,41 @@ final class ContenderStore extends WatchingStore<StatusException> {
      * @param hasOtherValue whether the lease had a place already, whose value differs from the
      *     requested one
      */
-    record Entered(
+    record Contender(
             ContenderQueue.Place place,
             ResponseHeader header,
             boolean isFirst,
             boolean isNew,
             boolean hasOtherValue) {}
 
-    private final OwnCalls own;
+    private final OwnCalls localCalls;
 
-    ContenderStore(OwnCalls own) {
-        this.own = own;
+    ContenderStore(OwnCalls localCalls) {
+        this.localCalls = localCalls;
     }
 
     /** Creates an error with the gRPC code UNKNOWN. */
-    static StatusException unknown(String text) {
+    static StatusException unknownError(String text) {
         return Status.UNKNOWN.withDescription(text).asException();
     }
 
     boolean isCallerGone() {
-        return own.isCallerGone();
+        return localCalls.isCallerGone();
     }
 
     /**
-     * Charges a response of the store that the call keeps in memory, in place of the previous
-     * charge. Throws if the quota has no room.
+     * Counts a response against the memory quota while the call retains it. This replaces the
+     * call's previous charge. Throws if the quota has no room.
      */
-    void chargeKept(MessageLite response) throws StatusException {
-        own.chargeKept(response.getSerializedSize());
+    void chargeRetainedResponse(MessageLite response) throws StatusException {
+        localCalls.chargeKept(response.getSerializedSize());
     }
 
-    /** Charges only a key that the call watches, in place of the previous charge. */
+    /**
+     * Replaces the call's charge against the memory quota with the size of a key that it watches.
+     */
     void chargeOnlyKey(ByteString key) throws StatusException {
-        own.chargeKept(key.size());
+        localCalls.chargeKept(key.size());
     }
 
     /**
@@ -80,7 +82,7 @@ final class ContenderStore extends WatchingStore<StatusException> {
      * Errors are ignored.
      */
     void withdraw(Cleanup cleanup) {
-        own.isDetached = true;
+        localCalls.isDetached = true;
         try {
             cleanup.run();
         } catch (StatusException | StatusRuntimeException _) {
@@ -96,7 +98,8 @@ final class ContenderStore extends WatchingStore<StatusException> {
         if (lease != 0) {
             return lease;
         }
-        return own.call(
+        return localCalls
+                .call(
                         LeaseGrpc.getLeaseGrantMethod(),
                         LeaseGrantRequest.newBuilder().setTTL(SESSION_SECONDS).build())
                 .getID();
@@ -104,45 +107,50 @@ final class ContenderStore extends WatchingStore<StatusException> {
 
     @Override
     public TxnResponse txn(TxnRequest request) throws StatusException {
-        return own.call(KVGrpc.getTxnMethod(), request);
+        return localCalls.call(KVGrpc.getTxnMethod(), request);
     }
 
     /**
      * Adds a contender. This continues even if the caller disconnects in the meantime. Otherwise,
      * we would not know whether the key exists and must be withdrawn.
      */
-    Entered enter(ByteString name, long lease, ByteString value) throws StatusException {
-        own.isDetached = true;
+    Contender enter(ByteString name, long lease, ByteString value) throws StatusException {
+        localCalls.isDetached = true;
         try {
             ContenderQueue.Entry entry = queue(name).enter(lease, value);
             TxnResponse txn = entry.response();
             boolean isNew = txn.getSucceeded();
             // If the key existed, the transaction's first response has read it.
-            ByteString present =
+            ByteString storedValue =
                     isNew ? value : txn.getResponses(0).getResponseRange().getKvs(0).getValue();
-            return new Entered(
-                    entry.place(), txn.getHeader(), entry.isFirst(), isNew, !present.equals(value));
+            return new Contender(
+                    entry.place(),
+                    txn.getHeader(),
+                    entry.isFirst(),
+                    isNew,
+                    !storedValue.equals(value));
         } finally {
-            own.isDetached = false;
+            localCalls.isDetached = false;
         }
     }
 
     @Override
     protected RangeResponse range(RangeRequest request) throws StatusException {
-        return own.call(KVGrpc.getRangeMethod(), request);
+        return localCalls.call(KVGrpc.getRangeMethod(), request);
     }
 
     DeleteRangeResponse delete(ByteString key) throws StatusException {
-        return own.call(
+        return localCalls.call(
                 KVGrpc.getDeleteRangeMethod(), DeleteRangeRequest.newBuilder().setKey(key).build());
     }
 
     @Override
     protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
             throws StatusException, InterruptedException {
-        // This may be the key of another contender, which is longer than the caller's request.
+        // Charge the key, because it may belong to another contender and be longer than the
+        // caller's request.
         chargeOnlyKey(key);
-        return new KeyWatch(own, key, end, startRevision);
+        return new KeyWatch(localCalls, key, end, startRevision);
     }
 
     ContenderQueue<StatusException> queue(ByteString name) {

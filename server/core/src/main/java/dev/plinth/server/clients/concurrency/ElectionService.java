@@ -31,49 +31,52 @@ final class ElectionService {
             throws StatusException, InterruptedException {
         long lease = candidates.leaseOrGrant(request.getLease());
         ContenderQueue<StatusException> queue = candidates.queue(request.getName());
-        ContenderStore.Entered entered =
+        ContenderStore.Contender candidate =
                 candidates.enter(request.getName(), lease, request.getValue());
-        Place place = entered.place();
-        if (entered.hasOtherValue()) {
+        Place place = candidate.place();
+        if (candidate.hasOtherValue()) {
             try {
                 // The lease has a key already, with another value. Replace that value.
-                var _ = headerIfLeading(queue.proclaim(place, lease, request.getValue()));
+                var _ = headerOrThrowNotLeader(queue.proclaim(place, lease, request.getValue()));
             } catch (StatusException | StatusRuntimeException e) {
                 candidates.withdraw(() -> queue.leave(place));
                 throw e;
             }
         }
-        awaitLeadership(candidates, queue, entered);
+        awaitLeadership(candidates, queue, candidate);
         LeaderKey.Builder leader =
                 LeaderKey.newBuilder()
                         .setName(request.getName())
                         .setKey(place.key())
                         .setLease(lease)
                         .setRev(place.createRevision());
-        return CampaignResponse.newBuilder().setHeader(entered.header()).setLeader(leader).build();
+        return CampaignResponse.newBuilder()
+                .setHeader(candidate.header())
+                .setLeader(leader)
+                .build();
     }
 
     /**
-     * Blocks until the candidate is the leader. This withdraws the candidate's key if the caller
-     * goes away first, or if the wait is refused for lack of resources and this call has created
-     * the key.
+     * Blocks until the candidate is the leader. If the caller goes away first, the candidate's key
+     * is deleted. If the wait is refused for lack of resources, the key is deleted only if this
+     * call has created it.
      */
     private static void awaitLeadership(
             ContenderStore candidates,
             ContenderQueue<StatusException> queue,
-            ContenderStore.Entered entered)
+            ContenderStore.Contender candidate)
             throws StatusException, InterruptedException {
-        Place place = entered.place();
+        Place place = candidate.place();
         try {
             if (queue.awaitTurn(place) == null) {
                 // Its lease has ended meanwhile, and someone else may lead.
-                throw ContenderStore.unknown("election: session is expired");
+                throw ContenderStore.unknownError("election: session is expired");
             }
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // A refused campaign must not win later. But a key that existed before this call stays,
             // because it may be that of the leader.
             boolean isRefused = Status.fromThrowable(e).getCode() == Status.Code.RESOURCE_EXHAUSTED;
-            if (candidates.isCallerGone() || (isRefused && entered.isNew())) {
+            if (candidates.isCallerGone() || (isRefused && candidate.isNew())) {
                 candidates.withdraw(() -> queue.leave(place));
             }
             throw e;
@@ -87,16 +90,17 @@ final class ElectionService {
         long lease = candidates.leaseOrGrant(leader.getLease());
         TxnResponse response =
                 candidates.queue(leader.getName()).proclaim(place, lease, request.getValue());
-        return ProclaimResponse.newBuilder().setHeader(headerIfLeading(response)).build();
+        return ProclaimResponse.newBuilder().setHeader(headerOrThrowNotLeader(response)).build();
     }
 
     /**
      * Returns the header of a proclamation, and throws if it failed because the caller is not the
      * leader.
      */
-    private static ResponseHeader headerIfLeading(TxnResponse proclaimed) throws StatusException {
+    private static ResponseHeader headerOrThrowNotLeader(TxnResponse proclaimed)
+            throws StatusException {
         if (!proclaimed.getSucceeded()) {
-            throw ContenderStore.unknown("election: not leader");
+            throw ContenderStore.unknownError("election: not leader");
         }
         return proclaimed.getHeader();
     }
@@ -106,7 +110,7 @@ final class ElectionService {
      */
     private static Place place(boolean hasLeader, LeaderKey leader) throws StatusException {
         if (!hasLeader) {
-            throw ContenderStore.unknown("\"leader\" field must be provided");
+            throw ContenderStore.unknownError("\"leader\" field must be provided");
         }
         return new Place(leader.getKey(), leader.getRev());
     }
@@ -125,9 +129,10 @@ final class ElectionService {
             throws StatusException {
         RangeResponse oldest = candidates.leader(request.getName());
         if (oldest.getKvsCount() == 0) {
-            throw ContenderStore.unknown("election: no leader");
+            throw ContenderStore.unknownError("election: no leader");
         }
-        candidates.chargeKept(oldest);
+        // Charge the memory of the response, which this call keeps, to the quota.
+        candidates.chargeRetainedResponse(oldest);
         return response(oldest);
     }
 
@@ -147,7 +152,7 @@ final class ElectionService {
         candidates.observe(
                 request.getName(),
                 leader -> {
-                    candidates.chargeKept(leader);
+                    candidates.chargeRetainedResponse(leader);
                     awaitRoom(receiver);
                     receiver.call().sendMessage(EncodedResponse.of(response(leader)));
                     // The value stays in memory until the client has read it.

@@ -17,13 +17,13 @@ import java.io.IOException;
  * keys. Only the thread that opened it reads it.
  */
 final class KeyWatch implements WatchingStore.Changes<StatusException> {
-    private final OwnCalls.Open call;
+    private final OwnCalls.InnerCall call;
 
     /** Opens a watcher. An empty {@code rangeEnd} watches a single key. */
-    KeyWatch(OwnCalls own, ByteString key, ByteString rangeEnd, long startRevision)
+    KeyWatch(OwnCalls localCalls, ByteString key, ByteString rangeEnd, long startRevision)
             throws StatusException {
         call =
-                own.open(
+                localCalls.open(
                         WatchGrpc.getWatchMethod(),
                         WatchRequest.newBuilder()
                                 .setCreateRequest(

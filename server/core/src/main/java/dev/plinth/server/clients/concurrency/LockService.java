@@ -11,10 +11,10 @@ import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 
 /**
- * Implements etcd's gRPC service {@code Lock}. The caller whose key was created first has the lock.
- * Calls with the same lease share a key. So locking again succeeds immediately if the first call
- * has the lock, and waits like the first call otherwise. Unlocking deletes the given key, whoever
- * owns it.
+ * Implements etcd's gRPC service {@code Lock}. Each caller, a <em>contender</em>, creates a key
+ * below the lock's name, and the oldest key has the lock. Calls with the same lease share a key. So
+ * locking again succeeds immediately if the first call has the lock, and waits like the first call
+ * otherwise. Unlocking deletes the given key, whoever owns it.
  */
 final class LockService {
     private LockService() {}
@@ -29,20 +29,21 @@ final class LockService {
     static LockResponse lock(LockRequest request, ContenderStore contenders)
             throws StatusException, InterruptedException {
         long lease = contenders.leaseOrGrant(request.getLease());
-        ContenderStore.Entered entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
-        ByteString key = entry.place().key();
+        ContenderStore.Contender contender =
+                contenders.enter(request.getName(), lease, ByteString.EMPTY);
+        ByteString key = contender.place().key();
         LockResponse.Builder response = LockResponse.newBuilder().setKey(key);
-        if (entry.isNew() && contenders.isCallerGone()) {
+        if (contender.isNew() && contenders.isCallerGone()) {
             // This call has created the key, and no one would delete it before the lease ends.
             contenders.withdraw(() -> contenders.delete(key));
             throw Status.CANCELLED.asException();
         }
-        if (entry.isFirst()) {
-            return response.setHeader(entry.header()).build();
+        if (contender.isFirst()) {
+            return response.setHeader(contender.header()).build();
         }
         RangeResponse ownKey;
         try {
-            ownKey = contenders.queue(request.getName()).awaitTurn(entry.place());
+            ownKey = contenders.queue(request.getName()).awaitTurn(contender.place());
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // Like etcd, this deletes the key even if another call with the same lease uses it.
             contenders.withdraw(() -> contenders.delete(key));
@@ -50,7 +51,7 @@ final class LockService {
         }
         if (ownKey == null) {
             // The key was deleted during the wait, as when its lease has ended.
-            throw ContenderStore.unknown("mutex: session is expired");
+            throw ContenderStore.unknownError("mutex: session is expired");
         }
         return response.setHeader(ownKey.getHeader()).build();
     }

@@ -26,19 +26,19 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calls the member's own services for the client of a lock or an election, with its credentials.
- * These calls have no event loop: their events are queued, and the thread that waits for a response
- * runs them.
+ * Makes the <em>inner</em> calls to this member's own services that a lock or an election needs.
+ * They use the credentials of the <em>outer</em> call, which the client has made. Inner calls have
+ * no event loop: their events are queued, and the thread that waits for a response runs them.
  */
 final class OwnCalls {
     /** The headers of the client's call that are passed on. */
     private static final List<String> FORWARDED = List.of("token", "authorization", "hasleader");
 
     /**
-     * A kept key or value up to this size needs no charge of its own, because the charge for the
-     * open call covers it.
+     * While it waits, the outer call may keep a key or value in memory. Up to this size, that is
+     * not charged to the quota, because the call's own charge covers it.
      */
-    private static final int KEPT_BYTES_FREE = 1 << 10;
+    private static final int UNCHARGED_BYTES_MAX = 1 << 10;
 
     /**
      * A kept value is charged this many times: it is in the store's response, in its decoded form,
@@ -48,7 +48,7 @@ final class OwnCalls {
 
     private final LocalServices services;
     private final CallQuota quota;
-    private final SingleRequest received;
+    private final SingleRequest outerRequest;
 
     /** The client's call of the lock or election service. */
     private final Call outer;
@@ -70,19 +70,19 @@ final class OwnCalls {
     OwnCalls(LocalServices services, SingleRequest request, CallQuota quota) {
         this.quota = quota;
         this.services = services;
-        this.received = request;
+        this.outerRequest = request;
         this.outer = request.call();
         this.headers = outer.headers().only(FORWARDED);
         this.client = Client.local(Client.of(outer).origin(), Client.certificateUser(outer));
-        request.permit().whenClosed(this::ended);
+        request.permit().whenClosed(this::onOuterCallEnded);
     }
 
-    private synchronized void ended() {
+    private synchronized void onOuterCallEnded() {
         hasEnded = true;
         if (chargedBytes > 0) {
             quota.release(chargedBytes);
         }
-        // Wake the thread that waits in Open.next, so that it notices the end.
+        // Wake the thread that waits in InnerCall.next, so that it notices the end.
         events.add(() -> {});
     }
 
@@ -92,20 +92,20 @@ final class OwnCalls {
      * no room.
      */
     synchronized void chargeKept(int bytes) throws StatusException {
-        long more = (bytes <= KEPT_BYTES_FREE ? 0 : KEPT_COPIES * bytes) - chargedBytes;
-        if (hasEnded || more == 0) {
+        long extraBytes = (bytes <= UNCHARGED_BYTES_MAX ? 0 : KEPT_COPIES * bytes) - chargedBytes;
+        if (hasEnded || extraBytes == 0) {
             return;
         }
         try {
-            if (more > 0) {
-                quota.charge(more, /* isExempt= */ false);
+            if (extraBytes > 0) {
+                quota.charge(extraBytes, /* isExempt= */ false);
             } else {
-                quota.release(-more);
+                quota.release(-extraBytes);
             }
         } catch (RefusedException refused) {
             throw ErrorMapping.status(refused).asException();
         }
-        chargedBytes += more;
+        chargedBytes += extraBytes;
     }
 
     /** Whether the client has cancelled its call, or its deadline has passed. */
@@ -115,9 +115,9 @@ final class OwnCalls {
 
     /** Makes a unary call, and blocks until its response has arrived. */
     <R> R call(MethodDescriptor<?, R> method, MessageLite request) throws StatusException {
-        try (Open open = open(method, request)) {
-            open.call.halfClose();
-            EncodedResponse response = requireNonNull(open.next());
+        try (InnerCall inner = open(method, request)) {
+            inner.call.halfClose();
+            EncodedResponse response = requireNonNull(inner.next());
             try {
                 return method.parseResponse(new ByteArrayInputStream(response.toByteArray()));
             } finally {
@@ -132,11 +132,11 @@ final class OwnCalls {
     }
 
     /** Starts a call with its first request. */
-    Open open(MethodDescriptor<?, ?> method, MessageLite request) throws StatusException {
+    InnerCall open(MethodDescriptor<?, ?> method, MessageLite request) throws StatusException {
         checkCaller();
-        Open open = new Open(method);
-        open.call.sendRequest(request);
-        return open;
+        InnerCall inner = new InnerCall(method);
+        inner.call.sendRequest(request);
+        return inner;
     }
 
     private void checkCaller() throws StatusException {
@@ -146,14 +146,14 @@ final class OwnCalls {
     }
 
     /** A call whose responses are read one by one. */
-    final class Open implements LocalCall.Caller, AutoCloseable {
+    final class InnerCall implements LocalCall.Caller, AutoCloseable {
         private final LocalCall call;
         private @Nullable EncodedResponse unread;
-        private @Nullable Status end;
+        private @Nullable Status finalStatus;
         private boolean hasRead;
         private boolean isClosed;
 
-        private Open(MethodDescriptor<?, ?> method) {
+        private InnerCall(MethodDescriptor<?, ?> method) {
             long nanos = isDetached ? Long.MAX_VALUE : outer.nanosLeft();
             Deadline deadline =
                     nanos == Long.MAX_VALUE ? null : Deadline.after(nanos, TimeUnit.NANOSECONDS);
@@ -170,14 +170,14 @@ final class OwnCalls {
             // For a unary method, also wait for the call's end. Otherwise, close() would cancel a
             // call that has succeeded.
             boolean awaitsEnd = call.method().getType().serverSendsOneMessage();
-            while (end == null && (unread == null || awaitsEnd)) {
+            while (finalStatus == null && (unread == null || awaitsEnd)) {
                 checkCaller();
                 events.take().run();
             }
             EncodedResponse response = unread;
             unread = null;
-            if (response == null && end != null && !end.isOk()) {
-                throw end.asException();
+            if (response == null && finalStatus != null && !finalStatus.isOk()) {
+                throw finalStatus.asException();
             }
             return response;
         }
@@ -189,7 +189,7 @@ final class OwnCalls {
 
         @Override
         public void closed(Status status) {
-            end = status;
+            finalStatus = status;
         }
 
         @Override
@@ -197,8 +197,9 @@ final class OwnCalls {
             call.cancel();
             if (!isClosed) {
                 isClosed = true;
-                // A queue may still have this call. Keep the client's call charged for that long.
-                call.passPinsTo(received.permit());
+                // A queue may still hold ("pin") this inner call. The outer call's memory stays
+                // charged until the queue drops it.
+                call.passPinsTo(outerRequest.permit());
             }
             if (unread != null) {
                 unread.release();

@@ -54,9 +54,17 @@ public record ServiceContext(
      * Returns a copy whose calls go through the process's scheduler, where the store has the name
      * {@code keyspace}. Close its {@link #scheduler} when the store stops.
      */
-    public ServiceContext sharing(Fairness fairness, String keyspace) {
-        CallScheduler opened = fairness.open(keyspace, state, measurements);
+    public ServiceContext withScheduler(Fairness processScheduler, String keyspace) {
+        CallScheduler storeScheduler = processScheduler.open(keyspace, state, measurements);
         return new ServiceContext(
-                state, cluster, threads, limits, memory, measurements, passwords, random, opened);
+                state,
+                cluster,
+                threads,
+                limits,
+                memory,
+                measurements,
+                passwords,
+                random,
+                storeScheduler);
     }
 }

@@ -7,9 +7,10 @@ package dev.plinth.server.clients.context;
  * @param txnOperationsMax maximum number of compares, and of operations per branch, in a
  *     transaction
  * @param watchProgressIntervalNanos time between progress notifications for idle watchers
- * @param electionTimeoutNanos raft's election timeout, which is how often the streams that require
- *     a leader are checked
- * @param requestTimeoutNanos how long a call may wait until this member knows the caller's token
+ * @param electionTimeoutNanos raft's election timeout. Streams that require a leader are checked at
+ *     this interval
+ * @param requestTimeoutNanos how long a call may wait for this member to apply the entry that
+ *     created the caller's token
  */
 public record ServiceLimits(
         int requestBytesMax,

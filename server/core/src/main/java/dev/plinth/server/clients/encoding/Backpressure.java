@@ -12,7 +12,7 @@ import java.util.function.BooleanSupplier;
 public final class Backpressure implements ResponsePacer {
     private final BooleanSupplier isReady;
     private final BooleanSupplier isOver;
-    private final Semaphore changes = new Semaphore(0);
+    private final Semaphore signals = new Semaphore(0);
 
     /**
      * @param isReady whether the receiver accepts more data
@@ -25,7 +25,7 @@ public final class Backpressure implements ResponsePacer {
 
     /** Call this after the receiver has become ready or has disconnected. Any thread. */
     public void signal() {
-        changes.release();
+        signals.release();
     }
 
     @Override
@@ -33,8 +33,8 @@ public final class Backpressure implements ResponsePacer {
         while (!isReady.getAsBoolean() && !isOver.getAsBoolean()) {
             // A signal ends this wait at once. The timeout is only a precaution, because a missing
             // signal would block this thread for ever.
-            var _ = changes.tryAcquire(1, TimeUnit.SECONDS);
-            changes.drainPermits();
+            var _ = signals.tryAcquire(1, TimeUnit.SECONDS);
+            signals.drainPermits();
         }
         return !isOver.getAsBoolean();
     }

@@ -39,8 +39,8 @@ public final class EncodedResponse implements EncodableMessage {
     private static final int PACED_BUFFER_BYTES = 16 << 10;
 
     /**
-     * The buffer for a message with a {@link #sharedEnd}. Only the few bytes before that array need
-     * to be buffered.
+     * The buffer size for a message with a {@link #sharedTail}. Only the few bytes before the tail
+     * need to be buffered.
      */
     private static final int HEAD_BUFFER_BYTES = 128;
 
@@ -71,11 +71,11 @@ public final class EncodedResponse implements EncodableMessage {
         this.body = body;
         this.headerSize = hasHeader ? headerSize() : 0;
         // The field consists of a tag of one byte, the length, and the header.
-        int headerField =
+        int headerFieldSize =
                 hasHeader
                         ? 1 + CodedOutputStream.computeUInt32SizeNoTag(headerSize) + headerSize
                         : 0;
-        this.size = Math.addExact(headerField, body.size());
+        this.size = Math.addExact(headerFieldSize, body.size());
     }
 
     public static EncodedResponse of(
@@ -116,7 +116,7 @@ public final class EncodedResponse implements EncodableMessage {
 
     @Override
     public void writeTo(OutputStream stream) throws IOException {
-        int bufferBytes = sharedEnd() == null ? BUFFER_BYTES : HEAD_BUFFER_BYTES;
+        int bufferBytes = sharedTail() == null ? BUFFER_BYTES : HEAD_BUFFER_BYTES;
         CodedOutputStream out = CodedOutputStream.newInstance(stream, bufferBytes);
         writeTo(out, stream instanceof WritableByteChannel direct ? direct : null);
         out.flush();
@@ -127,19 +127,19 @@ public final class EncodedResponse implements EncodableMessage {
      * send without copying it; null if there is no such array.
      */
     @Override
-    public byte @Nullable [] sharedEnd() {
-        return body instanceof WatchBody events ? events.sharedEnd() : null;
+    public byte @Nullable [] sharedTail() {
+        return body instanceof WatchBody events ? events.sharedEventBytes() : null;
     }
 
     /** Writes a possibly long message as fast as the receiver accepts it. */
-    public void writeTo(OutputStream stream, ResponsePacer pace) throws IOException {
-        writeTo(CodedOutputStream.newInstance(stream, PACED_BUFFER_BYTES), pace);
+    public void writeTo(OutputStream stream, ResponsePacer pacer) throws IOException {
+        writeTo(CodedOutputStream.newInstance(stream, PACED_BUFFER_BYTES), pacer);
     }
 
-    private void writeTo(CodedOutputStream out, ResponsePacer pace) throws IOException {
+    private void writeTo(CodedOutputStream out, ResponsePacer pacer) throws IOException {
         writeHeader(out);
         if (body instanceof ResponsePacer.Body paced) {
-            paced.writeTo(out, pace);
+            paced.writeTo(out, pacer);
         } else {
             body.writeTo(out);
         }
@@ -163,7 +163,7 @@ public final class EncodedResponse implements EncodableMessage {
      * to pages of the store that are only pinned while it is being sent, so this copies it. Paced
      * responses and watch events pin no pages, and are returned as they are.
      */
-    public EncodedResponse kept() throws IOException {
+    public EncodedResponse detached() throws IOException {
         return isPaced() || body instanceof WatchBody
                 ? this
                 : withoutHeader(new Copy(toByteArray()));
@@ -187,7 +187,7 @@ public final class EncodedResponse implements EncodableMessage {
             return copied;
         }
         byte[] bytes = new byte[size];
-        writeTo(CodedOutputStream.newInstance(bytes), /* pace= */ () -> true);
+        writeTo(CodedOutputStream.newInstance(bytes), /* pacer= */ () -> true);
         return bytes;
     }
 
@@ -253,7 +253,7 @@ public final class EncodedResponse implements EncodableMessage {
         if (!hasHeader) {
             return offset;
         }
-        int at = WireFields.putLength(target, offset, HEADER_FIELD, headerSize);
+        int at = WireFields.putTagAndLength(target, offset, HEADER_FIELD, headerSize);
         at = WireFields.putNumber(target, at, ResponseHeader.CLUSTER_ID_FIELD_NUMBER, clusterId);
         at = WireFields.putNumber(target, at, ResponseHeader.MEMBER_ID_FIELD_NUMBER, memberId);
         at = WireFields.putNumber(target, at, ResponseHeader.REVISION_FIELD_NUMBER, revision);

@@ -5,7 +5,10 @@ import dev.plinth.server.error.GoStatus;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 
-/** Finds the gRPC status for a rejected request. */
+/**
+ * Finds the gRPC status and the error text for a rejected request. It also distinguishes a
+ * service's statuses from the transport's.
+ */
 public final class ErrorMapping {
     private ErrorMapping() {}
 
@@ -47,7 +50,7 @@ public final class ErrorMapping {
     }
 
     /** The status as Go clients print it. A rejected watch contains this text as its reason. */
-    public static String rendered(RefusedException refused) {
+    public static String goClientText(RefusedException refused) {
         return GoStatus.text(status(refused));
     }
 
@@ -55,7 +58,7 @@ public final class ErrorMapping {
      * Whether a service has returned this status, as opposed to the transport after a lost
      * connection.
      */
-    public static boolean isResponse(Status status) {
+    public static boolean isFromService(Status status) {
         return EtcdError.isServerText(status.getDescription());
     }
 }

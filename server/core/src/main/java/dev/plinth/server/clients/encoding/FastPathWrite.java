@@ -15,17 +15,17 @@ import dev.plinth.server.state.apply.RequestValidator;
  * a transaction that compares single keys and then puts, deletes or gets one key in each branch.
  *
  * <p>Because the validator is skipped, this class must accept only requests that the validator
- * would accept, and only in exactly the encoding that protobuf writes. It refuses nothing:
- * everything else is decoded, and gets its error there.
+ * would accept, and only in exactly the encoding that protobuf writes. This class reports no
+ * errors: any other request is decoded and validated as usual.
  *
  * <p>The scan skips the expected fields in their order. It does not advance over a field that is
  * missing or oddly encoded. So a request has nothing unexpected if the scan reaches its end.
  */
 public final class FastPathWrite {
     /**
-     * The result of {@link #put} and {@link #txn} for a request that cannot take the fast path. Any
-     * other result is a <i>summary</i> of the request, packed into a number to save an object.
-     * {@link #chargeBytes} and the methods named {@code has…} read it.
+     * The result of {@link #summarizePut} and {@link #summarizeTxn} for a request that cannot take
+     * the fast path. Any other result is a <i>summary</i> of the request, packed into a number to
+     * save an object. {@link #chargeBytes} and the methods named {@code has…} read it.
      */
     public static final long NEEDS_DECODING = -1;
 
@@ -33,15 +33,15 @@ public final class FastPathWrite {
      * The low 40 bits of a summary are the write's charge against the database's quota. The bits
      * above tell what it contains.
      */
-    private static final long CHARGE = (1L << 40) - 1;
+    private static final long CHARGE_MASK = (1L << 40) - 1;
 
-    private static final long PUT = 1L << 40;
-    private static final long LEASE = 1L << 41;
-    private static final long DELETE = 1L << 42;
-    private static final long GET = 1L << 43;
+    private static final long HAS_PUT = 1L << 40;
+    private static final long HAS_LEASE = 1L << 41;
+    private static final long HAS_DELETE = 1L << 42;
+    private static final long HAS_GET = 1L << 43;
 
     private static final long EMPTY_PUT_CHARGE =
-            BackendQuota.charge(PutRequest.getDefaultInstance());
+            BackendQuota.chargeOf(PutRequest.getDefaultInstance());
 
     // The longest varints that the scan accepts for a field's length, and for a number.
     private static final int LENGTH_BYTES_MAX = 4;
@@ -51,31 +51,31 @@ public final class FastPathWrite {
 
     /**
      * The bytes that the write counts against the database's quota; see {@link
-     * BackendQuota#charge}.
+     * BackendQuota#chargeOf}.
      */
     public static long chargeBytes(long summary) {
-        return summary & CHARGE;
+        return summary & CHARGE_MASK;
     }
 
     public static boolean hasPut(long summary) {
-        return (summary & PUT) != 0;
+        return (summary & HAS_PUT) != 0;
     }
 
     /** Whether a put names a lease. */
     public static boolean hasLease(long summary) {
-        return (summary & LEASE) != 0;
+        return (summary & HAS_LEASE) != 0;
     }
 
     /** Whether a branch gets a key. The response then contains at most one key-value pair. */
     public static boolean hasGet(long summary) {
-        return (summary & GET) != 0;
+        return (summary & HAS_GET) != 0;
     }
 
     /**
      * Returns the summary of the encoded {@code PutRequest} from {@code start} to {@code end}, or
      * {@link #NEEDS_DECODING}.
      */
-    public static long put(byte[] array, int start, int end) {
+    public static long summarizePut(byte[] array, int start, int end) {
         int keyEnd = skipNonEmpty(array, start, end, PutRequest.KEY_FIELD_NUMBER);
         int valueEnd = skipNonEmpty(array, keyEnd, end, PutRequest.VALUE_FIELD_NUMBER);
         int leaseEnd = skipNumber(array, valueEnd, end, PutRequest.LEASE_FIELD_NUMBER);
@@ -90,7 +90,9 @@ public final class FastPathWrite {
             return NEEDS_DECODING;
         }
         int valueBytes = valueEnd == keyEnd ? 0 : valueEnd - contentStart(array, keyEnd);
-        return PUT | (hasLease ? LEASE : 0) | (EMPTY_PUT_CHARGE + (keyEnd - keyStart) + valueBytes);
+        return HAS_PUT
+                | (hasLease ? HAS_LEASE : 0)
+                | (EMPTY_PUT_CHARGE + (keyEnd - keyStart) + valueBytes);
     }
 
     /**
@@ -100,7 +102,7 @@ public final class FastPathWrite {
      * @param operationsMax the most compares that the fast path accepts; must not exceed {@code
      *     --max-txn-ops}
      */
-    public static long txn(byte[] array, int start, int end, int operationsMax) {
+    public static long summarizeTxn(byte[] array, int start, int end, int operationsMax) {
         int at = start;
         int compares = 0;
         for (int next;
@@ -117,16 +119,16 @@ public final class FastPathWrite {
                 || skipNonEmpty(array, successEnd, end, TxnRequest.FAILURE_FIELD_NUMBER) != end) {
             return NEEDS_DECODING;
         }
-        long success = branch(array, at, successEnd);
-        long failure = branch(array, successEnd, end);
+        long success = summarizeBranch(array, at, successEnd);
+        long failure = summarizeBranch(array, successEnd, end);
         // NEEDS_DECODING has all bits set, so the result equals it if either branch does.
         long both = success | failure;
         // A transaction that neither puts nor deletes is a read, and is decoded too.
-        if (both == NEEDS_DECODING || (both & (PUT | DELETE)) == 0) {
+        if (both == NEEDS_DECODING || (both & (HAS_PUT | HAS_DELETE)) == 0) {
             return NEEDS_DECODING;
         }
         // The summary has the flags of both branches, and the larger of their charges.
-        return (both & ~CHARGE) | Math.max(chargeBytes(success), chargeBytes(failure));
+        return (both & ~CHARGE_MASK) | Math.max(chargeBytes(success), chargeBytes(failure));
     }
 
     /** Whether an encoded compare is about a single key, and has nothing unexpected. */
@@ -148,19 +150,19 @@ public final class FastPathWrite {
      * Returns the summary of a branch, or {@link #NEEDS_DECODING}. The bytes are the field with the
      * branch's only operation, or are empty if it has none.
      */
-    private static long branch(byte[] array, int start, int end) {
+    private static long summarizeBranch(byte[] array, int start, int end) {
         if (start == end) {
             return 0;
         }
         int at = contentStart(array, start);
         if (skipNonEmpty(array, at, end, RequestOp.REQUEST_PUT_FIELD_NUMBER) == end) {
-            return put(array, contentStart(array, at), end);
+            return summarizePut(array, contentStart(array, at), end);
         }
         if (hasOnlyKey(array, at, end, RequestOp.REQUEST_RANGE_FIELD_NUMBER)) {
-            return GET;
+            return HAS_GET;
         }
         return hasOnlyKey(array, at, end, RequestOp.REQUEST_DELETE_RANGE_FIELD_NUMBER)
-                ? DELETE
+                ? HAS_DELETE
                 : NEEDS_DECODING;
     }
 

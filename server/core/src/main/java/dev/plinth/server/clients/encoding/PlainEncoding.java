@@ -8,9 +8,9 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import java.util.List;
 
 /**
- * Recognizes requests that every member decodes to the same message. Members in Go and in Java
- * treat some unusual bytes differently: fields of the wrong type, and a {@code RequestOp} that
- * contains two operations.
+ * Recognizes requests with a <i>plain</i> encoding, which every member decodes to the same message.
+ * Members in Go and in Java treat some unusual bytes differently: fields of the wrong type, and a
+ * {@code RequestOp} that contains two operations.
  *
  * <p>Everything unusual makes a request longer than our own encoding of it, so we only compare the
  * sizes. The exception is a negative number in an enum. A client may encode it in five bytes, while
@@ -27,7 +27,7 @@ public final class PlainEncoding {
      * @param message the decoded request, without unknown fields
      * @param length the size of the request as the client has encoded it
      */
-    public static boolean isUsedBy(MessageLite message, int length) {
+    public static boolean isPlain(MessageLite message, int length) {
         return message.getSerializedSize() == length
                 && !(message instanceof TxnRequest txn && hasNegativeEnum(txn));
     }

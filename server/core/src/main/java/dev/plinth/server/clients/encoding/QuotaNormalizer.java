@@ -23,7 +23,7 @@ public final class QuotaNormalizer {
     private static final ByteString QUOTA_KEY_PREFIX =
             ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
 
-    private static final Pattern GAP = Pattern.compile("(?<=\\d)[ \\t]++(?=[KMGT]i)");
+    private static final Pattern SPACE_BEFORE_UNIT = Pattern.compile("(?<=\\d)[ \\t]++(?=[KMGT]i)");
 
     private QuotaNormalizer() {}
 
@@ -40,7 +40,8 @@ public final class QuotaNormalizer {
         if (!put.getKey().startsWith(QUOTA_KEY_PREFIX)) {
             return null;
         }
-        String value = GAP.matcher(put.getValue().toString(ISO_8859_1)).replaceAll("");
+        String value =
+                SPACE_BEFORE_UNIT.matcher(put.getValue().toString(ISO_8859_1)).replaceAll("");
         return value.length() == put.getValue().size()
                 ? null
                 : put.toBuilder().setValue(ByteString.copyFrom(value, ISO_8859_1)).build();

@@ -40,7 +40,7 @@ public final class TxnSizePrecheck {
     public void check(byte[] array, int offset, int length) throws RefusedException {
         try {
             if (length > SMALL_BYTES
-                    && exceeds(array, offset, length, operationsMax, /* depth= */ 0)) {
+                    && exceedsLimit(array, offset, length, operationsMax, /* depth= */ 0)) {
                 throw RefusedException.of(EtcdError.TOO_MANY_OPERATIONS);
             }
         } catch (IOException e) {
@@ -49,12 +49,11 @@ public final class TxnSizePrecheck {
     }
 
     /**
-     * Whether the compares or a branch of an encoded transaction, or of a nested one, have more
-     * than {@code allowed} elements. A nested transaction may use what the outer lists leave of the
-     * limit.
+     * Whether an encoded transaction has more than {@code allowed} compares, or operations in a
+     * branch. For nested transactions, the limit is reduced by the longest of these three lists.
      */
-    private static boolean exceeds(byte[] array, int offset, int length, int allowed, int depth)
-            throws IOException {
+    private static boolean exceedsLimit(
+            byte[] array, int offset, int length, int allowed, int depth) throws IOException {
         int compares = 0;
         int successes = 0;
         int failures = 0;
@@ -93,7 +92,7 @@ public final class TxnSizePrecheck {
         return false;
     }
 
-    /** Whether an encoded {@code RequestOp} is a transaction that {@link #exceeds} the limit. */
+    /** Whether an encoded {@code RequestOp} is a transaction that exceeds the limit. */
     private static boolean operationExceeds(
             byte[] array, int offset, int length, int allowed, int depth) throws IOException {
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
@@ -106,7 +105,7 @@ public final class TxnSizePrecheck {
             int size = in.readRawVarint32();
             int start = offset + in.getTotalBytesRead();
             in.skipRawBytes(size);
-            if (depth < DEPTH_MAX && exceeds(array, start, size, allowed, depth + 1)) {
+            if (depth < DEPTH_MAX && exceedsLimit(array, start, size, allowed, depth + 1)) {
                 return true;
             }
         }

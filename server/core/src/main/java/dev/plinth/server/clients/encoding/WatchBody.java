@@ -44,10 +44,11 @@ public record WatchBody(
     }
 
     /**
-     * The one array with which the body ends, and which other watchers share: {@code joined}, or
-     * the only event. Null if the events are in several arrays.
+     * The events' bytes if they are in a single array: {@code joined}, or the only event. Other
+     * watchers share this array, and the body ends with it. Null if the events are in several
+     * arrays.
      */
-    byte @Nullable [] sharedEnd() {
+    byte @Nullable [] sharedEventBytes() {
         return joined == null && events.size() == 1 ? events.getFirst() : joined;
     }
 

@@ -12,18 +12,22 @@ import java.util.List;
  *
  * @param from index of the first event
  * @param to index after the last one
- * @param bytes the events' size in the response; it gets smaller if a compaction removes previous
- *     pairs before they are read
+ * @param bytes the events' size in the response. The real size is smaller if a compaction removes
+ *     previous pairs before they are read
  */
 public record WatchPart(int from, int to, long bytes) {
     /**
      * Returns the longest part that begins at {@code from} and is smaller than {@code bytesMax}. If
      * no part is that small, returns the shortest possible one.
      *
-     * @param fragments whether a part may end within a revision
+     * @param allowsFragments whether a part may end within a revision
      */
     public static WatchPart of(
-            WatchEvents events, int from, boolean fragments, int bytesMax, PreviousPairs pairs) {
+            WatchEvents events,
+            int from,
+            boolean allowsFragments,
+            int bytesMax,
+            PreviousPairs pairs) {
         int to = from;
         long bytes = 0;
         while (to < events.size()) {
@@ -36,7 +40,7 @@ public record WatchPart(int from, int to, long bytes) {
                 if (to > from && nextBytes >= bytesMax) {
                     return new WatchPart(from, to, bytes);
                 }
-            } while (!fragments
+            } while (!allowsFragments
                     && next < events.size()
                     && events.get(next).modRevision() == revision);
             to = next;

@@ -46,8 +46,9 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
     }
 
     /**
-     * Counts a short call, which the event loop serves itself. The short calls of a connection
-     * share a turn, which only the last call of each batch has to take; see {@link ShortCallBatch}.
+     * Admits a <i>short call</i>, one that the event loop serves itself. A connection's short calls
+     * are counted in batches, and only the last call of each batch takes a turn, for all of them;
+     * see {@link ShortCallBatch}.
      */
     default boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
         return true;
@@ -94,7 +95,10 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
         return true;
     }
 
-    /** Ends the share of this store. Waiting calls get the error that the server has stopped. */
+    /**
+     * Removes this store from the scheduler. Waiting calls get the error that the server has
+     * stopped.
+     */
     @Override
     default void close() {}
 }

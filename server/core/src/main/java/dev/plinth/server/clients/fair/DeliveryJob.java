@@ -31,11 +31,11 @@ public final class DeliveryJob extends Job {
      *
      * @param bytes the size of the events that the task will send; with 0, it needs no turn
      */
-    public void execute(Runnable sending, long bytes) {
-        task = sending;
+    public void execute(Runnable sendTask, long bytes) {
+        task = sendTask;
         if (flow != null && bytes > 0) {
             // The scheduler removes the flows of idle users, and a stream may be idle for long.
-            flow = flow.renewed();
+            flow = flow.recreateIfRemoved();
             long cost = Costs.SHORT_CALL + Costs.ofSent(bytes);
             if (requestTurn(flow, Resource.DELIVERIES, cost, /* isExempt= */ false)
                     == Outcome.QUEUED) {

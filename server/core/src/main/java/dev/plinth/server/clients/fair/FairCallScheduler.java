@@ -27,36 +27,40 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link CallScheduler} of one store. It finds the flow of each call, which is the group of
- * calls with which it gets a fair share. It also applies the store's rate limits, and asks the
- * process's scheduler in {@link Fairness} for turns.
+ * The {@link CallScheduler} of one store. It applies the store's rate limits, finds each call's
+ * flow, and asks the process's scheduler in {@link Fairness} for the call's turn to run. A
+ * <em>flow</em> is a group of calls that get one fair share together.
  */
 final class FairCallScheduler implements CallScheduler {
     /** A call that would have to wait longer for its rate limit is refused. */
     private static final long DELAY_NANOS_MAX = 1_000_000_000;
 
     private final Fairness fairness;
-    private final String name;
-    private final Flow keyspace;
+    private final String storeName;
+    private final Flow keyspaceFlow;
     private final RateLimiter limiter;
     private final AuthStore auth;
-    private final RequestKeys keys;
+    private final RateLimitMatcher matcher;
 
     /** Whether calls are scheduled. The rate limits apply either way. */
-    private final boolean isOn;
+    private final boolean isSchedulingOn;
 
     /** The bytes of the memory budget that are held by requests that wait for a rate limit. */
     private final AtomicLong delayedBytes = new AtomicLong();
 
     FairCallScheduler(
-            Fairness fairness, String name, Flow keyspace, RateLimiter limiter, MemberState state) {
+            Fairness fairness,
+            String storeName,
+            Flow keyspaceFlow,
+            RateLimiter limiter,
+            MemberState state) {
         this.fairness = fairness;
-        this.name = name;
-        this.keyspace = keyspace;
+        this.storeName = storeName;
+        this.keyspaceFlow = keyspaceFlow;
         this.limiter = limiter;
         this.auth = state.auth();
-        this.keys = new RequestKeys(auth, new RequestRights(auth, state.lessor()));
-        this.isOn = fairness.settings.isOn();
+        this.matcher = new RateLimitMatcher(auth, new RequestRights(auth, state.lessor()));
+        this.isSchedulingOn = fairness.settings.isOn();
     }
 
     @Override
@@ -71,27 +75,27 @@ final class FairCallScheduler implements CallScheduler {
 
     @Override
     public @Nullable Flow flowOf(Call call) {
-        return isOn ? find(call) : null;
+        return isSchedulingOn ? findFlow(call) : null;
     }
 
     /**
      * Returns the flow of a call's connection and user, from the connection's cache if possible.
      */
-    private Flow find(Call call) {
+    private Flow findFlow(Call call) {
         Client client = Client.of(call);
         String token = auth.isEnabled() ? Callers.token(call.headers()) : null;
         Flow known = client.flowCache().flowFor(token);
-        if (known != null && known.isCurrentIn(keyspace)) {
+        if (known != null && known.isCurrentIn(keyspaceFlow)) {
             return known;
         }
         String user = token == null ? "" : Callers.userOf(auth, call);
         Origin origin = client.origin();
-        // All connections of a Unix socket have the same origin. So their cache objects, of which
-        // each connection has its own, tell them apart.
+        // All connections of a Unix socket have the same origin. Each has its own flow cache, so
+        // that object identifies the connection instead.
         boolean isUnix = origin.port() == 0 && client.address() != null;
         Flow flow =
-                keyspace.connection(
-                        user.isEmpty() ? origin.certificate() : user,
+                keyspaceFlow.connection(
+                        user.isEmpty() ? origin.commonName() : user,
                         isUnix ? client.flowCache() : origin);
         // The flow of an unknown token is not cached, because this member may get to know the token
         // later.
@@ -103,34 +107,38 @@ final class FairCallScheduler implements CallScheduler {
 
     @Override
     public boolean takeTurnOrWait(Permit permit, Flow flow, Resource resource, long cost) {
-        return counted(permit.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
+        return countIfQueued(permit.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
     }
 
-    /** Counts a queued call in the metrics if {@code passes} is false. Returns {@code passes}. */
-    private boolean counted(boolean passes) {
-        if (!passes) {
+    /**
+     * Counts a queued call in the metrics if {@code startsNow} is false. Returns {@code startsNow}.
+     */
+    private boolean countIfQueued(boolean startsNow) {
+        if (!startsNow) {
             fairness.queued.increment();
         }
-        return passes;
+        return startsNow;
     }
 
     @Override
     public boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
-        // This is 0 until the connection's batch of short calls is full, and then the batch's cost.
+        // Short calls take one turn per batch. The result is 0 until this call fills the
+        // connection's batch, and then the cost of that batch.
         long batchCost = flow.addShortCall(cost);
         return batchCost == 0
-                || counted(new ShortCallBatch(permit).startOrWait(flow, batchCost, isExempt));
+                || countIfQueued(new ShortCallBatch(permit).startOrWait(flow, batchCost, isExempt));
     }
 
     @Override
     public boolean admitOrWait(UnaryCall call) {
         Permit permit = call.permit();
         SchedulingClass kind = SchedulingClass.of(call.call().method());
-        if (kind.isLimited && hasLimits() && !permit.hasPassedLimits()) {
+        if (kind.isRateLimited && hasLimits() && !permit.hasPassedLimits()) {
             // These requests are short, and have no keys.
             List<BucketKey> bucketKeys =
-                    limiter.bucketKeys(find(call.call()).user(), /* hasKeyBelow= */ _ -> false);
-            if (!passOrWait(
+                    limiter.bucketKeys(
+                            findFlow(call.call()).user(), /* hasKeyWithPrefix= */ _ -> false);
+            if (!passBucketsOrWait(
                     permit,
                     bucketKeys,
                     call.reader().length(),
@@ -142,15 +150,15 @@ final class FairCallScheduler implements CallScheduler {
         if (flow == null || call.hasAskedForTurn()) {
             return true;
         }
-        call.asksForTurn();
+        call.markAskedForTurn();
         long cost = kind.cost + call.reader().length();
         return kind.resource == Resource.SOCKETS
-                ? admitShortOrWait(permit, flow, cost, kind.isExempt)
-                : counted(permit.takeTurnOrWait(flow, kind.resource, cost, kind.isExempt));
+                ? admitShortOrWait(permit, flow, cost, kind.skipsQueue)
+                : countIfQueued(permit.takeTurnOrWait(flow, kind.resource, cost, kind.skipsQueue));
     }
 
     @Override
-    public Runnable awaitPiece(Call call, long bytes) throws InterruptedException {
+    public Runnable awaitTurnForPiece(Call call, long bytes) throws InterruptedException {
         Flow flow = flowOf(call);
         return flow == null
                 ? () -> {}
@@ -165,7 +173,8 @@ final class FairCallScheduler implements CallScheduler {
     @Override
     public boolean passLimitsOrWait(
             Permit permit, Supplier<? extends Message> request, int bytes, long bytesHeldMax) {
-        return passOrWait(permit, bucketKeys(permit.call(), request, bytes), bytes, bytesHeldMax);
+        return passBucketsOrWait(
+                permit, bucketKeys(permit.call(), request, bytes), bytes, bytesHeldMax);
     }
 
     /**
@@ -173,18 +182,20 @@ final class FairCallScheduler implements CallScheduler {
      * none.
      */
     private List<BucketKey> bucketKeys(Call call, Supplier<? extends Message> request, int bytes) {
-        if (bytes <= RequestKeys.EXEMPT_BYTES_MAX && RequestKeys.isExempt(request.get())) {
+        if (bytes <= RateLimitMatcher.EXEMPT_BYTES_MAX
+                && RateLimitMatcher.isExempt(request.get())) {
             return List.of();
         }
         return limiter.bucketKeys(
-                find(call).user(), prefix -> keys.mayUseKeyBelow(call, request.get(), prefix));
+                findFlow(call).user(),
+                prefix -> matcher.countsAgainstPrefixLimit(call, request.get(), prefix));
     }
 
     /**
      * Counts a request against these rate limits. Returns true if it may go on now. Otherwise, the
      * call is refused, or resumed after a delay.
      */
-    private boolean passOrWait(
+    private boolean passBucketsOrWait(
             Permit permit, List<BucketKey> bucketKeys, int bytes, long bytesHeldMax) {
         if (bucketKeys.isEmpty()) {
             return true;
@@ -192,43 +203,44 @@ final class FairCallScheduler implements CallScheduler {
         // Small requests take nothing from the memory budget, so any number of them may wait.
         long held = bytes > ArrivingRequest.SMALL_BYTES ? bytes : 0;
         boolean mayWait = held == 0 || delayedBytes.get() < bytesHeldMax;
-        long nanos = admit(bucketKeys, bytes, mayWait ? permit.call().nanosLeft() : 0);
-        if (nanos == RateLimiter.REFUSED) {
+        long delayNanos =
+                chargeRateLimits(bucketKeys, bytes, mayWait ? permit.call().nanosLeft() : 0);
+        if (delayNanos == RateLimiter.REFUSED) {
             permit.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
             return false;
         }
-        permit.passedLimits(sent -> limiter.sent(bucketKeys, sent));
-        if (nanos > 0) {
-            delay(permit, nanos, held);
+        permit.markPassedLimits(sent -> limiter.chargeBytes(bucketKeys, sent));
+        if (delayNanos > 0) {
+            delay(permit, delayNanos, held);
         }
-        return nanos == 0;
+        return delayNanos == 0;
     }
 
     /**
      * Counts a request against these rate limits. Returns how many nanoseconds it must wait, or
      * {@link RateLimiter#REFUSED} if that would be too long.
      */
-    private long admit(List<BucketKey> bucketKeys, long bytes, long nanosLeft) {
-        long nanos = limiter.admit(bucketKeys, bytes, Math.min(DELAY_NANOS_MAX, nanosLeft));
-        if (nanos != 0) {
-            (nanos == RateLimiter.REFUSED ? fairness.refused : fairness.delayed).increment();
+    private long chargeRateLimits(List<BucketKey> bucketKeys, long bytes, long nanosLeft) {
+        long delayNanos = limiter.admit(bucketKeys, bytes, Math.min(DELAY_NANOS_MAX, nanosLeft));
+        if (delayNanos != 0) {
+            (delayNanos == RateLimiter.REFUSED ? fairness.refused : fairness.delayed).increment();
         }
-        return nanos;
+        return delayNanos;
     }
 
     /** Suspends a call for its rate limit, and resumes it after this time. */
     private void delay(Permit permit, long nanos, long heldBytes) {
-        String user = find(permit.call()).user();
+        String user = findFlow(permit.call()).user();
         permit.giveUpTurn();
         permit.suspend();
         // The timer keeps the call in memory even if it is cancelled, so it must stay charged.
         permit.pin();
         delayedBytes.addAndGet(heldBytes);
-        fairness.countDelay(name, user, /* change= */ 1);
+        fairness.adjustDelayedCalls(storeName, user, /* change= */ 1);
         Runnable end =
                 () -> {
                     delayedBytes.addAndGet(-heldBytes);
-                    fairness.countDelay(name, user, /* change= */ -1);
+                    fairness.adjustDelayedCalls(storeName, user, /* change= */ -1);
                     permit.resumeLater();
                     permit.unpin();
                 };
@@ -249,22 +261,22 @@ final class FairCallScheduler implements CallScheduler {
         if (bucketKeys.isEmpty()) {
             return _ -> {};
         }
-        long nanos = admit(bucketKeys, bytes, call.nanosLeft());
-        if (nanos == RateLimiter.REFUSED) {
+        long delayNanos = chargeRateLimits(bucketKeys, bytes, call.nanosLeft());
+        if (delayNanos == RateLimiter.REFUSED) {
             throw RefusedException.of(EtcdError.TOO_MANY_REQUESTS);
         }
-        String user = find(call).user();
-        fairness.countDelay(name, user, /* change= */ 1);
+        String user = findFlow(call).user();
+        fairness.adjustDelayedCalls(storeName, user, /* change= */ 1);
         try {
-            TimeUnit.NANOSECONDS.sleep(nanos);
+            TimeUnit.NANOSECONDS.sleep(delayNanos);
         } finally {
-            fairness.countDelay(name, user, /* change= */ -1);
+            fairness.adjustDelayedCalls(storeName, user, /* change= */ -1);
         }
-        return sent -> limiter.sent(bucketKeys, sent);
+        return sent -> limiter.chargeBytes(bucketKeys, sent);
     }
 
     @Override
     public void close() {
-        fairness.scheduler.close(keyspace);
+        fairness.scheduler.closeKeyspace(keyspaceFlow);
     }
 }

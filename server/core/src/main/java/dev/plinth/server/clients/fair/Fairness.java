@@ -31,7 +31,7 @@ public final class Fairness {
     public static final String MAIN = "main";
 
     /** The most users that get a series of their own in the metric of waiting calls. */
-    static final int NAMED_MAX = 10;
+    static final int NAMED_USERS_MAX = 10;
 
     private static final int NAME_CHARS_MAX = 128;
 
@@ -40,7 +40,7 @@ public final class Fairness {
      *
      * @param isOn whether calls are scheduled; the rate limits hold either way
      * @param threads how many threads read for clients
-     * @param patienceNanos how long a write may wait for its turn
+     * @param writeTimeoutNanos how long a write may wait for its turn
      * @param machineLoad the fraction of time that the processors were busy since it was last
      *     asked; negative if unknown
      */
@@ -48,7 +48,7 @@ public final class Fairness {
             boolean isOn,
             List<RateLimit> limits,
             int threads,
-            long patienceNanos,
+            long writeTimeoutNanos,
             DoubleSupplier machineLoad) {}
 
     final Settings settings;
@@ -60,7 +60,7 @@ public final class Fairness {
     final Counter refused;
 
     /** The calls that wait for a rate limit, by keyspace and user. */
-    private final Map<List<String>, Integer> delays = new ConcurrentHashMap<>();
+    private final Map<List<String>, Integer> delayedCallCounts = new ConcurrentHashMap<>();
 
     /**
      * Registers the metrics, and starts a task that runs once a second until the timer is shut
@@ -74,10 +74,10 @@ public final class Fairness {
         this.scheduler =
                 new Scheduler(
                         clock::monotonicNanos,
-                        this::later,
+                        this::schedule,
                         settings.machineLoad(),
                         settings.threads(),
-                        settings.patienceNanos());
+                        settings.writeTimeoutNanos());
         Labeled<Counter> held =
                 metrics.counters(
                         "plinth_fairness_held_calls_total",
@@ -92,11 +92,11 @@ public final class Fairness {
                 "Calls that wait for their turn or for a limit, of the ten users with the most. The"
                         + " series without a keyspace has all others.",
                 List.of("keyspace", "user"),
-                this::waiting);
+                this::waitingCallsSeries);
         var _ = timer.scheduleWithFixedDelay(scheduler::secondPassed, 1, 1, TimeUnit.SECONDS);
     }
 
-    private void later(long nanos, Runnable task) {
+    private void schedule(long nanos, Runnable task) {
         try {
             var _ = timer.schedule(task, nanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException _) {
@@ -104,15 +104,19 @@ public final class Fairness {
         }
     }
 
-    /** Adds a store to the scheduler. It has its share until the result is closed. */
+    /**
+     * Adds a store to the scheduler. The store keeps its share until the returned object is closed.
+     */
     public CallScheduler open(String name, MemberState state, Measurements measurements) {
-        RemoteWriteCounter others = measurements.recorder().othersWrites();
-        // The counter recognizes this member's own requests by an ID of one of them.
-        others.countBeside(state.member().nextRequestId());
+        RemoteWriteCounter remoteWrites = measurements.recorder().remoteWrites();
+        // The counter is for writes that other members have proposed. It needs one of this member's
+        // request IDs to tell those from this member's own.
+        remoteWrites.startCounting(state.member().nextRequestId());
         return new FairCallScheduler(
                 this,
                 name,
-                scheduler.open(name, () -> others.entries() * Costs.CALL + others.bytes()),
+                scheduler.openKeyspace(
+                        name, () -> remoteWrites.entries() * Costs.CALL + remoteWrites.bytes()),
                 new RateLimiter(settings.limits(), name, clock::monotonicNanos),
                 state);
     }
@@ -126,23 +130,24 @@ public final class Fairness {
      * Adds {@code change}, which is 1 or -1, to the number of a user's calls that wait for a rate
      * limit.
      */
-    void countDelay(String keyspace, String user, int change) {
-        delays.merge(List.of(keyspace, user), change, (a, b) -> a + b == 0 ? null : a + b);
+    void adjustDelayedCalls(String keyspace, String user, int change) {
+        delayedCallCounts.merge(
+                List.of(keyspace, user), change, (a, b) -> a + b == 0 ? null : a + b);
     }
 
     /** The series of the metric of waiting calls, by keyspace and user. */
-    private Map<List<String>, Double> waiting() {
-        Map<List<String>, Integer> all = new HashMap<>(scheduler.waiting());
-        delays.forEach((names, calls) -> all.merge(names, calls, Integer::sum));
+    private Map<List<String>, Double> waitingCallsSeries() {
+        Map<List<String>, Integer> all = new HashMap<>(scheduler.waitingCounts());
+        delayedCallCounts.forEach((names, calls) -> all.merge(names, calls, Integer::sum));
         List<String> others = List.of("", "");
         Map<List<String>, Double> series = new LinkedHashMap<>(Map.of(others, 0.0));
-        // The series for all others is in the map from the start, so the map takes NAMED_MAX + 1
+        // The map starts with the series for all others, so it is full at NAMED_USERS_MAX + 1
         // entries.
         all.entrySet().stream()
                 .sorted(Map.Entry.<List<String>, Integer>comparingByValue().reversed())
                 .forEachOrdered(entry ->
                         series.merge(
-                                series.size() > NAMED_MAX ? others : labels(entry.getKey()),
+                                series.size() > NAMED_USERS_MAX ? others : labels(entry.getKey()),
                                 (double) entry.getValue(),
                                 Double::sum));
         return series;

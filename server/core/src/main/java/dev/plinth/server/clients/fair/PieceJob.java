@@ -6,18 +6,18 @@ import dev.plinth.server.fair.Resource;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * Takes a turn in the scheduler for reading one piece of a long response. Between the pieces, the
- * response waits for its client, and holds no turn. A response that has begun is never refused: if
- * the scheduler refuses or drops this job, the piece is read without a turn.
+ * Gets the scheduler's permission, a <em>turn</em>, to read one piece of a long response. Between
+ * the pieces, the response waits for its client, and holds no turn. A response that has begun is
+ * never refused: if the scheduler refuses or drops this job, the piece is read without a turn.
  */
 final class PieceJob extends Job {
-    private final CountDownLatch turn = new CountDownLatch(1);
+    private final CountDownLatch waitEnded = new CountDownLatch(1);
 
     /** Blocks until it is this piece's turn. Returns an action that ends the turn. */
     Runnable await(Flow flow, long cost) throws InterruptedException {
         if (requestTurn(flow, Resource.READS, cost, /* isExempt= */ false) == Outcome.QUEUED) {
             try {
-                turn.await();
+                waitEnded.await();
             } catch (InterruptedException e) {
                 endTurn(/* isMeasured= */ false);
                 throw e;
@@ -28,11 +28,11 @@ final class PieceJob extends Job {
 
     @Override
     protected void started() {
-        turn.countDown();
+        waitEnded.countDown();
     }
 
     @Override
     protected void dropped(boolean isTimeout) {
-        turn.countDown();
+        waitEnded.countDown();
     }
 }

@@ -9,49 +9,56 @@ import io.grpc.MethodDescriptor;
  * resource, and at which cost.
  */
 enum SchedulingClass {
-    LEASE_CHANGE(Resource.WRITES, Costs.CALL, /* isLimited= */ true, /* isExempt= */ false),
+    LEASE_CHANGE(Resource.WRITES, Costs.CALL, /* isRateLimited= */ true, /* skipsQueue= */ false),
 
     /**
      * Queries about leases. One that lists keys or leases also takes a turn among the reads, once
      * the list's size is known.
      */
-    LEASE_QUERY(Resource.SOCKETS, Costs.CALL, /* isLimited= */ true, /* isExempt= */ false),
+    LEASE_QUERY(Resource.SOCKETS, Costs.CALL, /* isRateLimited= */ true, /* skipsQueue= */ false),
 
-    /** Compactions and alarms. Alarms are exempt because health checks list them. */
-    MAINTENANCE(Resource.WRITES, Costs.CALL, /* isLimited= */ false, /* isExempt= */ true),
+    /**
+     * Compactions and alarms. Alarm calls skip the queue, because health checks list the alarms.
+     */
+    MAINTENANCE(Resource.WRITES, Costs.CALL, /* isRateLimited= */ false, /* skipsQueue= */ true),
 
     /**
      * The management of users and roles. It counts as writes, because even its queries go through
      * the log.
      */
-    ADMINISTRATION(Resource.WRITES, Costs.CALL, /* isLimited= */ false, /* isExempt= */ false),
-    PASSWORD(Resource.PASSWORDS, Costs.UNKNOWN, /* isLimited= */ false, /* isExempt= */ false),
+    ADMINISTRATION(
+            Resource.WRITES, Costs.CALL, /* isRateLimited= */ false, /* skipsQueue= */ false),
+    PASSWORD(
+            Resource.PASSWORDS, Costs.UNKNOWN, /* isRateLimited= */ false, /* skipsQueue= */ false),
     COMPUTATION(
-            Resource.COMPUTATIONS, Costs.UNKNOWN, /* isLimited= */ false, /* isExempt= */ false),
+            Resource.COMPUTATIONS,
+            Costs.UNKNOWN,
+            /* isRateLimited= */ false,
+            /* skipsQueue= */ false),
 
     /**
      * All other methods, such as the status, the list of members, and those with which an operator
      * finds the cause of an overload.
      */
-    OTHER(Resource.SOCKETS, Costs.CALL, /* isLimited= */ false, /* isExempt= */ true);
+    OTHER(Resource.SOCKETS, Costs.CALL, /* isRateLimited= */ false, /* skipsQueue= */ true);
 
     final Resource resource;
     final long cost;
 
     /** Whether the rate limits of {@code --client-limits} apply. */
-    final boolean isLimited;
+    final boolean isRateLimited;
 
     /**
-     * Whether the calls skip the scheduler's queue, which only a few calls of each user may do at a
+     * Whether the calls skip the scheduler's queue. Only a few calls of each user may do so at a
      * time.
      */
-    final boolean isExempt;
+    final boolean skipsQueue;
 
-    SchedulingClass(Resource resource, long cost, boolean isLimited, boolean isExempt) {
+    SchedulingClass(Resource resource, long cost, boolean isRateLimited, boolean skipsQueue) {
         this.resource = resource;
         this.cost = cost;
-        this.isLimited = isLimited;
-        this.isExempt = isExempt;
+        this.isRateLimited = isRateLimited;
+        this.skipsQueue = skipsQueue;
     }
 
     static SchedulingClass of(MethodDescriptor<?, ?> method) {

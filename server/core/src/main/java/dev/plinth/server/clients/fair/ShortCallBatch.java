@@ -10,13 +10,19 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * One scheduler job that stands for a few dozen short calls of a connection, such as gets of single
- * keys. Only the last of those calls waits for it. A short call is over before its event loop reads
- * the next one, so a backlog of them waits in the sockets, where the scheduler cannot see it. This
- * job therefore runs until the loop has been through all of its sockets, and its duration shows
- * that backlog.
+ * keys. The connection's {@link Flow} adds up the costs of these calls. When they fill a batch,
+ * {@link FairCallScheduler} creates this job. Only the call that has filled the batch waits for the
+ * job's <i>turn</i>, the scheduler's permission to run.
+ *
+ * <p>A short call is over before its event loop reads the next one. So under load, short calls
+ * queue up in the sockets, where the scheduler cannot see them. This job therefore keeps its turn
+ * until the loop has served all of its sockets. The more calls wait there, the longer the scheduler
+ * counts this job as running, and so it sees their load.
  */
 final class ShortCallBatch extends Job implements Runnable {
-    /** The permit of the call that has filled the batch. */
+    /**
+     * Tracks the memory of the call that has filled the batch, and suspends and resumes that call.
+     */
     private final Permit permit;
 
     ShortCallBatch(Permit permit) {
@@ -29,15 +35,15 @@ final class ShortCallBatch extends Job implements Runnable {
      * it.
      */
     boolean startOrWait(Flow flow, long cost, boolean isExempt) {
-        // The scheduler's queue may keep the call in memory after it has ended, so it must stay
-        // charged.
+        // The scheduler's queue may still refer to the call after the call has ended. The pin keeps
+        // the call's memory charged meanwhile.
         permit.pin();
         Outcome outcome = requestTurn(flow, Resource.SOCKETS, cost, isExempt);
         if (outcome != Outcome.QUEUED) {
             permit.unpin();
         }
         if (outcome == Outcome.STARTED) {
-            endTurnAfterRound();
+            endTurnAfterSocketsAreServed();
         } else if (outcome == Outcome.QUEUED) {
             permit.suspend();
         }
@@ -45,7 +51,7 @@ final class ShortCallBatch extends Job implements Runnable {
     }
 
     /** Ends the turn once the event loop has served its sockets. */
-    private void endTurnAfterRound() {
+    private void endTurnAfterSocketsAreServed() {
         try {
             if (permit.call().loop() instanceof ScheduledExecutorService loop) {
                 // Unlike a plain task, a scheduled one lets the loop look at its sockets first.
@@ -68,7 +74,7 @@ final class ShortCallBatch extends Job implements Runnable {
     protected void started() {
         permit.resumeLater();
         permit.unpin();
-        endTurnAfterRound();
+        endTurnAfterSocketsAreServed();
     }
 
     @Override

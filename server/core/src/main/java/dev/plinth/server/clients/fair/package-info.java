@@ -1,4 +1,4 @@
-/** Takes the calls of clients through the process's scheduler, and through their rate limits. */
+/** Applies rate limits and the process's fair scheduler to the calls of clients. */
 @NullMarked
 package dev.plinth.server.clients.fair;
 

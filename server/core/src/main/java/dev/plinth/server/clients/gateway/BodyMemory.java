@@ -29,28 +29,28 @@ final class BodyMemory {
     private static final int UNDECLARED_BYTES_FREE = 16 << 10;
 
     /** The length that the scheduler assumes for a body without a declared length. */
-    private static final int UNDECLARED_TURN_BYTES = 256 << 10;
+    private static final int UNDECLARED_SCHEDULED_BYTES = 256 << 10;
 
     private final MemoryBudget memory;
     private final Executor loop;
 
     /** The body is not charged until more than this has arrived. */
-    private final long freeBytes;
+    private final long unchargedBytesMax;
 
     /** The memory to reserve for a body with a single request. */
     private final int chargeBytes;
 
-    /** The length with which the body asks for its turn. */
-    private final int turnBytes;
+    /** The body's length as the scheduler is told it. */
+    private final int scheduledBytes;
 
-    /** Whether {@link #begin} has run. */
-    private boolean hasBegun;
+    /** Whether {@link #startAdmission} has run. */
+    private boolean isAdmissionStarted;
 
     // The charges for a single request, for a stream's incomplete document, and for a web socket's
     // incomplete frame.
-    private @Nullable ArrivingRequest request;
-    private @Nullable ArrivingRequest unfinished;
-    private @Nullable ArrivingRequest frame;
+    private @Nullable ArrivingRequest requestCharge;
+    private @Nullable ArrivingRequest documentCharge;
+    private @Nullable ArrivingRequest frameCharge;
 
     private volatile long receivedBytes;
     private boolean isWaiting;
@@ -73,12 +73,14 @@ final class BodyMemory {
                         Math.min(
                                 COPIES * Math.min(bytes, documentBytesMax),
                                 Math.min(bytesMax, Integer.MAX_VALUE));
-        this.turnBytes =
-                declaredBytes < 0 ? UNDECLARED_TURN_BYTES : (int) Math.min(bytes, documentBytesMax);
+        this.scheduledBytes =
+                declaredBytes < 0
+                        ? UNDECLARED_SCHEDULED_BYTES
+                        : (int) Math.min(bytes, documentBytesMax);
         if (bytes <= ArrivingRequest.SMALL_BYTES) {
-            this.freeBytes = Long.MAX_VALUE;
+            this.unchargedBytesMax = Long.MAX_VALUE;
         } else {
-            this.freeBytes = declaredBytes < 0 ? UNDECLARED_BYTES_FREE : 0;
+            this.unchargedBytesMax = declaredBytes < 0 ? UNDECLARED_BYTES_FREE : 0;
         }
     }
 
@@ -114,11 +116,11 @@ final class BodyMemory {
     @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
     void received(int bytes, @Nullable LongSupplier connectionBytes, Owner owner) {
         receivedBytes += bytes;
-        if (request != null) {
-            request.received(bytes);
-        } else if (!hasBegun && receivedBytes > freeBytes) {
-            hasBegun = true;
-            begin(Objects.requireNonNullElse(connectionBytes, () -> receivedBytes), owner);
+        if (requestCharge != null) {
+            requestCharge.received(bytes);
+        } else if (!isAdmissionStarted && receivedBytes > unchargedBytesMax) {
+            isAdmissionStarted = true;
+            startAdmission(Objects.requireNonNullElse(connectionBytes, () -> receivedBytes), owner);
         }
     }
 
@@ -127,17 +129,17 @@ final class BodyMemory {
      * only releases that charge. A short document costs nothing, so that lease renewals and usual
      * watches are never refused.
      */
-    void chargeUnfinished(int bytes, Owner owner) {
-        if (unfinished != null) {
-            unfinished.end();
-            unfinished = null;
+    void chargePartialDocument(int bytes, Owner owner) {
+        if (documentCharge != null) {
+            documentCharge.end();
+            documentCharge = null;
         }
         if (bytes > JsonSplitter.SMALL_BYTES && memory.isBounded()) {
-            ArrivingRequest next = newRequest(owner);
-            unfinished = next;
+            ArrivingRequest next = newCharge(owner);
+            documentCharge = next;
             // This reserves nothing: the bytes are charged as they are, or refused if there is no
             // room.
-            next.postpone(bytes);
+            next.postponeReservation(bytes);
             next.received((long) COPIES * bytes);
         }
     }
@@ -147,14 +149,14 @@ final class BodyMemory {
      * only releases that charge.
      */
     void chargeFrame(int bytes, Owner owner) {
-        if (frame != null) {
-            frame.end();
-            frame = null;
+        if (frameCharge != null) {
+            frameCharge.end();
+            frameCharge = null;
         }
         if (bytes > 0 && memory.isBounded()) {
-            ArrivingRequest next = newRequest(owner);
-            frame = next;
-            next.postpone(bytes);
+            ArrivingRequest next = newCharge(owner);
+            frameCharge = next;
+            next.postponeReservation(bytes);
             next.received(bytes);
         }
     }
@@ -163,11 +165,11 @@ final class BodyMemory {
      * Asks for the turn and then for the memory, and sets {@link #isWaiting} if it has to wait for
      * either.
      */
-    private void begin(LongSupplier connectionBytes, Owner owner) {
+    private void startAdmission(LongSupplier connectionBytes, Owner owner) {
         if (memory.isBounded()) {
-            request = newRequest(owner);
+            requestCharge = newCharge(owner);
             // Only record the length here. The memory is reserved once the call has its turn.
-            request.postpone(chargeBytes);
+            requestCharge.postponeReservation(chargeBytes);
         }
         Runnable afterTurn =
                 () -> {
@@ -177,16 +179,16 @@ final class BodyMemory {
                     }
                 };
         isWaiting =
-                !owner.takeEarlyTurnOrWait(turnBytes, afterTurn)
+                !owner.takeEarlyTurnOrWait(scheduledBytes, afterTurn)
                         || !reserveOrWait(connectionBytes, owner);
-        if (request != null) {
-            request.received(receivedBytes);
+        if (requestCharge != null) {
+            requestCharge.received(receivedBytes);
         }
     }
 
     /** Reserves the body's memory. Returns false if the body has to wait for it. */
     private boolean reserveOrWait(LongSupplier connectionBytes, Owner owner) {
-        if (request == null || request.admits(chargeBytes, connectionBytes)) {
+        if (requestCharge == null || requestCharge.reserveOrWait(chargeBytes, connectionBytes)) {
             return true;
         }
         // The calls that have the memory may need this turn to finish.
@@ -194,17 +196,17 @@ final class BodyMemory {
         return false;
     }
 
-    private ArrivingRequest newRequest(Owner owner) {
+    private ArrivingRequest newCharge(Owner owner) {
         return new ArrivingRequest(
                 memory,
                 new ArrivingRequest.Owner() {
                     @Override
-                    public void admitted() {
+                    public void onMemoryReserved() {
                         endWait(owner::admitted);
                     }
 
                     @Override
-                    public void later(Runnable task) {
+                    public void runLater(Runnable task) {
                         onLoop(task);
                     }
 
@@ -243,16 +245,16 @@ final class BodyMemory {
      * Stops the budget's checks that the client keeps sending. Call this when the body is complete
      * and does not wait.
      */
-    void arrived() {
-        if (request != null) {
-            request.arrived();
+    void markComplete() {
+        if (requestCharge != null) {
+            requestCharge.markComplete();
         }
     }
 
-    /** Gives the memory back, or stops waiting for it. */
+    /** Gives back the memory of a body with a single request, or stops waiting for it. */
     void release() {
-        if (request != null) {
-            request.end();
+        if (requestCharge != null) {
+            requestCharge.end();
         }
     }
 }

@@ -17,11 +17,11 @@ final class ConnectionPacer implements ResponsePacer {
      * Whether a thread waits in {@link #awaitRoom}, and its earlier data has reached the
      * connection.
      */
-    private boolean isAwaited;
+    private boolean hasWaitingThread;
 
-    private volatile boolean isReady;
+    private volatile boolean hasRoom;
     private volatile boolean isOver;
-    private final Backpressure room = new Backpressure(() -> isReady, () -> isOver);
+    private final Backpressure room = new Backpressure(() -> hasRoom, () -> isOver);
 
     ConnectionPacer(HttpResponder response, Executor loop) {
         this.response = response;
@@ -34,21 +34,21 @@ final class ConnectionPacer implements ResponsePacer {
      */
     @Override
     public boolean awaitRoom() throws InterruptedException {
-        isReady = false;
+        hasRoom = false;
         loop.execute(() -> {
-            isAwaited = true;
+            hasWaitingThread = true;
             if (response.isWritable()) {
-                writable();
+                onWritable();
             }
         });
         return room.awaitRoom();
     }
 
     /** Call this when the connection accepts more data. */
-    void writable() {
-        if (isAwaited) {
-            isAwaited = false;
-            isReady = true;
+    void onWritable() {
+        if (hasWaitingThread) {
+            hasWaitingThread = false;
+            hasRoom = true;
             room.signal();
         }
     }

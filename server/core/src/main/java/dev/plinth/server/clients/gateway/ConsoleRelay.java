@@ -54,7 +54,7 @@ public final class ConsoleRelay implements DispatchedHttp {
      */
     private static final String KEY_HEADER = "Plinth-Console-Key";
 
-    private static final Set<String> CALLS =
+    private static final Set<String> ALLOWED_CALLS =
             Set.of(
                     "/v3/maintenance/status",
                     "/v3/cluster/member/list",
@@ -65,26 +65,26 @@ public final class ConsoleRelay implements DispatchedHttp {
                     "/v3/plinth/top",
                     "/v3/plinth/doctor");
 
-    private static final Set<String> PAGES =
+    private static final Set<String> ALLOWED_PAGES =
             Set.of("/metrics", "/readyz?verbose", "/livez?verbose", "/livez/disk_stall?verbose");
 
     private static final String JSON = "application/json";
     private static final int BODY_BYTES_MAX = 4 << 20;
 
     private final WebConsole files = new WebConsole();
-    private final JsonShape.Shapes shapes = new JsonShape.Shapes();
+    private final JsonShape.Cache shapes = new JsonShape.Cache();
     private final Upstream member;
-    private final byte[] key;
+    private final byte[] secretKey;
     private final Executor background;
 
     /**
-     * @param key must be unpredictable
+     * @param secretKey must be unpredictable
      * @param background runs the requests to the member
      * @throws IOException if the console's files are missing from the program
      */
-    public ConsoleRelay(Upstream member, String key, Executor background) throws IOException {
+    public ConsoleRelay(Upstream member, String secretKey, Executor background) throws IOException {
         this.member = member;
-        this.key = key.getBytes(UTF_8);
+        this.secretKey = secretKey.getBytes(UTF_8);
         this.background = background;
     }
 
@@ -101,24 +101,25 @@ public final class ConsoleRelay implements DispatchedHttp {
         }
         response.header("Cache-Control", "no-store");
         response.header("X-Content-Type-Options", "nosniff");
-        if (!MessageDigest.isEqual(key, request.headers().get(KEY_HEADER, "").getBytes(UTF_8))) {
+        if (!MessageDigest.isEqual(
+                secretKey, request.headers().get(KEY_HEADER, "").getBytes(UTF_8))) {
             HttpConnection.refuse(
                     response,
                     HttpResponseStatus.FORBIDDEN,
                     "Open the whole address that plinth ctl console has printed.\n");
-        } else if (request.method().equals(HttpMethod.POST) && CALLS.contains(uri)) {
-            return new Body(
-                    HttpGateway.ofMessages(Objects.requireNonNull(GatewayRoutes.method(uri))),
+        } else if (request.method().equals(HttpMethod.POST) && ALLOWED_CALLS.contains(uri)) {
+            return new CallExchange(
+                    HttpGateway.asMessageMethod(Objects.requireNonNull(GatewayRoutes.method(uri))),
                     response);
-        } else if (request.method().equals(HttpMethod.GET) && PAGES.contains(uri)) {
-            background.execute(() -> page(uri, response));
+        } else if (request.method().equals(HttpMethod.GET) && ALLOWED_PAGES.contains(uri)) {
+            background.execute(() -> relayPage(uri, response));
         } else {
             HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
         }
         return HttpConnection.IgnoredBody.INSTANCE;
     }
 
-    private void page(String uri, HttpResponder response) {
+    private void relayPage(String uri, HttpResponder response) {
         try {
             response.respond(HttpResponseStatus.OK, HttpResponder.TEXT, member.page(uri));
         } catch (IOException e) {
@@ -129,20 +130,21 @@ public final class ConsoleRelay implements DispatchedHttp {
         }
     }
 
-    private void call(
+    private void relayCall(
             MethodDescriptor<Message, Message> method, String document, HttpResponder response) {
         try {
-            var requests =
+            var requestMarshaller =
                     (MethodDescriptor.PrototypeMarshaller<Message>) method.getRequestMarshaller();
             Message result =
                     member.call(
                             method,
-                            JsonMapping.parse(
+                            JsonMapping.parseWithProtobuf(
                                     document,
-                                    Objects.requireNonNull(requests.getMessagePrototype())));
+                                    Objects.requireNonNull(
+                                            requestMarshaller.getMessagePrototype())));
             JsonResponses json =
                     new JsonResponses(result.getDescriptorForType(), /* isStream= */ false, shapes);
-            response.respond(HttpResponseStatus.OK, JSON, json.whole(result.toByteArray()));
+            response.respond(HttpResponseStatus.OK, JSON, json.toJson(result.toByteArray()));
         } catch (JsonSyntaxException e) {
             fail(response, Status.INVALID_ARGUMENT.withDescription(e.getMessage()));
         } catch (StatusException e) {
@@ -157,14 +159,14 @@ public final class ConsoleRelay implements DispatchedHttp {
                 HttpStatus.of(status.getCode()), JSON, JsonMapping.utf8(JsonMapping.error(status)));
     }
 
-    /** Collects the document of a request. */
-    private final class Body implements Exchange {
+    /** Collects the JSON body of a request, and then relays the call. */
+    private final class CallExchange implements Exchange {
         private final MethodDescriptor<Message, Message> method;
         private final HttpResponder response;
         private final ByteArrayOutputStream document = new ByteArrayOutputStream();
         private boolean isTooLarge;
 
-        Body(MethodDescriptor<Message, Message> method, HttpResponder response) {
+        CallExchange(MethodDescriptor<Message, Message> method, HttpResponder response) {
             this.method = method;
             this.response = response;
         }
@@ -189,7 +191,7 @@ public final class ConsoleRelay implements DispatchedHttp {
                         response,
                         Status.RESOURCE_EXHAUSTED.withDescription("the request is too large"));
             } else {
-                background.execute(() -> call(method, document.toString(UTF_8), response));
+                background.execute(() -> relayCall(method, document.toString(UTF_8), response));
             }
         }
 

@@ -33,8 +33,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The state belongs to the connection's event loop. Other threads parse a long single request,
  * and convert a long response to JSON, part by part as the connection accepts it. So a response
- * neither blocks the event loop's other connections nor fills the heap. If it fails halfway, the
- * connection is closed, because the client could not recognise an error message at that point.
+ * neither blocks the event loop's other connections nor fills the heap. If a response fails
+ * halfway, the connection is closed, because the client could not recognise an error message at
+ * that point.
  */
 final class GatewayCall implements Exchange {
     private static final String JSON = "application/json";
@@ -56,16 +57,16 @@ final class GatewayCall implements Exchange {
     private final int messageBytesMax;
     private final JsonSplitter splitter;
     private final Message requestPrototype;
-    private final boolean manyRequests;
-    private final boolean manyResponses;
+    private final boolean isClientStreaming;
+    private final boolean isServerStreaming;
     private final ConnectionPacer pacer;
-    private final BodyMemory body;
+    private final BodyMemory bodyMemory;
     private final BodyMemory.Owner bodyOwner = new BodyOwner();
 
     /**
-     * Whether a long body waits for its turn in the scheduler before it is read. For that, the gRPC
-     * call must start before its request is complete. Only the unary methods of the KV service do
-     * that, because other services may refuse a call at its start.
+     * Whether the call asks the scheduler for its turn (its permission to run) before a long body
+     * is read. For that, the gRPC call must start before its request is complete. Only the unary
+     * methods of the KV service do that, because other services may refuse a call at its start.
      */
     private final boolean takesEarlyTurn;
 
@@ -80,13 +81,12 @@ final class GatewayCall implements Exchange {
      */
     private byte @Nullable [] document;
 
-    private @Nullable LongDocument longDocument;
+    private @Nullable BackgroundJsonParser longDocument;
 
     /** The JSON of a short single response. It is sent when the call has ended with success. */
-    private byte @Nullable [] response;
+    private byte @Nullable [] shortResponse;
 
-    /** Whether the headers of the response were sent. */
-    private boolean begun;
+    private boolean headersSent;
 
     /**
      * Whether the next response of a stream is to be requested as soon as the connection has room.
@@ -106,7 +106,7 @@ final class GatewayCall implements Exchange {
     private boolean isEndDeferred;
 
     /** Whether this HTTP request has ended, so that nothing more is read or sent. */
-    private boolean over;
+    private boolean isOver;
 
     GatewayCall(
             Function<LocalCall.Caller, LocalCall> starter,
@@ -119,8 +119,8 @@ final class GatewayCall implements Exchange {
             Executor parsers,
             int messageBytesMax,
             ClientPolicy policy,
-            BodyMemory body) {
-        this.body = body;
+            BodyMemory bodyMemory) {
+        this.bodyMemory = bodyMemory;
         this.policy = policy;
         this.starter = starter;
         this.json = json;
@@ -131,9 +131,10 @@ final class GatewayCall implements Exchange {
         this.responder = responder;
         this.loop = loop;
         this.messageBytesMax = messageBytesMax;
-        this.manyRequests = !method.getType().clientSendsOneMessage();
-        this.manyResponses = !method.getType().serverSendsOneMessage();
-        this.takesEarlyTurn = !manyResponses && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
+        this.isClientStreaming = !method.getType().clientSendsOneMessage();
+        this.isServerStreaming = !method.getType().serverSendsOneMessage();
+        this.takesEarlyTurn =
+                !isServerStreaming && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
         this.splitter =
                 new JsonSplitter(
                         documentBytesMax(messageBytesMax),
@@ -155,23 +156,23 @@ final class GatewayCall implements Exchange {
 
     @Override
     public void content(ByteBuf bytes) {
-        if (over || !wantsMore()) {
+        if (isOver || !wantsMore()) {
             return;
         }
         try {
-            if (manyRequests) {
+            if (isClientStreaming) {
                 splitter.feed(bytes);
-                if (!over) {
-                    body.chargeUnfinished(splitter.pendingBytes(), bodyOwner);
+                if (!isOver) {
+                    bodyMemory.chargePartialDocument(splitter.pendingBytes(), bodyOwner);
                 }
             } else {
-                body.received(bytes.readableBytes(), responder.connectionBytes(), bodyOwner);
+                bodyMemory.received(bytes.readableBytes(), responder.connectionBytes(), bodyOwner);
                 splitter.feedFirst(bytes);
             }
         } catch (JsonSyntaxException e) {
-            malformed(e);
+            failMalformed(e);
         } finally {
-            if (over) {
+            if (isOver) {
                 splitter.discard();
             }
         }
@@ -179,32 +180,34 @@ final class GatewayCall implements Exchange {
 
     @Override
     public void buffered(int bytes) {
-        if (policy.chargesBuffers() && !over) {
-            body.chargeFrame(bytes, bodyOwner);
+        if (policy.chargesBuffers() && !isOver) {
+            bodyMemory.chargeFrame(bytes, bodyOwner);
         }
     }
 
     @Override
     public boolean wantsMore() {
-        return manyRequests || !splitter.hasCompleted();
+        return isClientStreaming || !splitter.hasCompletedDocument();
     }
 
     @Override
     public boolean takesStream() {
-        return manyRequests;
+        return isClientStreaming;
     }
 
     @Override
     public boolean hasRoom() {
         LocalCall present = call;
-        // A stream has room if its call asks for a request, has not started, or is over. A single
-        // request has room unless it waits.
-        return manyRequests ? over || present == null || present.takesRequest() : !awaitsMemory();
+        // A stream accepts more of the body if its call asks for a request, has not started, or is
+        // over. A single request does unless it waits for its turn or for memory.
+        return isClientStreaming
+                ? isOver || present == null || present.wantsRequest()
+                : !awaitsMemory();
     }
 
     @Override
     public boolean awaitsMemory() {
-        return !over && body.isWaiting();
+        return !isOver && bodyMemory.isWaiting();
     }
 
     private final class BodyOwner implements BodyMemory.Owner {
@@ -225,17 +228,17 @@ final class GatewayCall implements Exchange {
             if (isEndDeferred) {
                 end();
             }
-            responder.readOn();
+            responder.resumeReading();
         }
 
         @Override
         public void refused(Status status) {
             fail(status);
-            responder.readOn();
+            responder.resumeReading();
         }
     }
 
-    private void malformed(JsonSyntaxException e) {
+    private void failMalformed(JsonSyntaxException e) {
         Status status =
                 splitter.isTooLarge()
                         ? Status.RESOURCE_EXHAUSTED.withDescription(
@@ -246,10 +249,10 @@ final class GatewayCall implements Exchange {
 
     /** Receives each complete JSON document of the body from the splitter. */
     private void onDocument(byte[] text) {
-        if (over) {
+        if (isOver) {
             return;
         }
-        if (manyRequests) {
+        if (isClientStreaming) {
             send(text);
         } else if (document == null) {
             document = text;
@@ -258,28 +261,29 @@ final class GatewayCall implements Exchange {
 
     @Override
     public void end() {
-        if (over) {
+        if (isOver) {
             return;
         }
-        isEndDeferred = body.isWaiting();
+        isEndDeferred = bodyMemory.isWaiting();
         if (isEndDeferred) {
             return;
         }
-        body.arrived();
+        bodyMemory.markComplete();
         try {
             if (document == null) {
                 // This passes a document that the splitter still keeps to onDocument.
                 splitter.end();
             }
         } catch (JsonSyntaxException e) {
-            malformed(e);
+            failMalformed(e);
             return;
         }
-        if (!manyRequests) {
+        if (!isClientStreaming) {
             byte[] text = document == null ? EMPTY_REQUEST : document;
             document = EMPTY_REQUEST;
             if (text.length > JsonSplitter.SMALL_BYTES) {
-                longDocument = new LongDocument(text, loop, this::sendOnly, this::fail);
+                longDocument =
+                        new BackgroundJsonParser(text, loop, this::sendSingleRequest, this::fail);
                 longDocument.parseOn(parsers, dialect, requestPrototype);
                 return;
             }
@@ -289,13 +293,13 @@ final class GatewayCall implements Exchange {
     }
 
     private void endRequests() {
-        if (!over) {
+        if (!isOver) {
             startedCall().halfClose();
         }
     }
 
     /** Sends the single request, and ends the requests. */
-    private void sendOnly(Message request) {
+    private void sendSingleRequest(Message request) {
         send(request);
         endRequests();
     }
@@ -304,14 +308,14 @@ final class GatewayCall implements Exchange {
         try {
             send(dialect.parse(text, requestPrototype));
         } catch (JsonSyntaxException e) {
-            malformed(e);
+            failMalformed(e);
         }
     }
 
     private void send(Message request) {
         if (request.getSerializedSize() > messageBytesMax) {
             fail(Call.tooLarge(request.getSerializedSize(), messageBytesMax));
-        } else if (!over) {
+        } else if (!isOver) {
             startedCall().sendRequest(request);
         }
     }
@@ -320,7 +324,7 @@ final class GatewayCall implements Exchange {
     private LocalCall startedCall() {
         LocalCall present = call;
         if (present == null) {
-            present = starter.apply(new Responses());
+            present = starter.apply(new ResponseReceiver());
             call = present;
         }
         return present;
@@ -329,7 +333,7 @@ final class GatewayCall implements Exchange {
     @Override
     public void writable() {
         LocalCall present = call;
-        pacer.writable();
+        pacer.onWritable();
         if (awaitingRoom && present != null) {
             awaitingRoom = false;
             present.readResponse();
@@ -353,11 +357,11 @@ final class GatewayCall implements Exchange {
      * Marks the HTTP request as ended, and drops the request's data, because the connection may
      * keep this object for long.
      */
-    private void setOver() {
-        over = true;
+    private void endAndDropRequest() {
+        isOver = true;
         splitter.discard();
-        body.chargeUnfinished(/* bytes= */ 0, bodyOwner);
-        body.chargeFrame(/* bytes= */ 0, bodyOwner);
+        bodyMemory.chargePartialDocument(/* bytes= */ 0, bodyOwner);
+        bodyMemory.chargeFrame(/* bytes= */ 0, bodyOwner);
         if (document != null) {
             document = EMPTY_REQUEST;
         }
@@ -367,8 +371,8 @@ final class GatewayCall implements Exchange {
     }
 
     private void stop() {
-        setOver();
-        body.release();
+        endAndDropRequest();
+        bodyMemory.release();
         pacer.end();
     }
 
@@ -379,23 +383,24 @@ final class GatewayCall implements Exchange {
     private void handleShortResponse(EncodedResponse message) {
         byte[] document;
         try {
-            document = json.whole(message.toByteArray());
+            document = json.toJson(message.toByteArray());
         } catch (IOException e) {
             fail(Status.INTERNAL.withDescription("no JSON form: " + e.getMessage()));
             return;
         }
-        if (!manyResponses) {
-            response = document;
+        if (!isServerStreaming) {
+            shortResponse = document;
             return;
         }
-        begin(Status.OK);
+        beginResponse(Status.OK);
         responder.chunk(document, /* endsDocument= */ true);
-        // Report the progress, so that the memory budget does not take the client for paused.
-        startedCall().took(document.length);
-        requestMore();
+        // Report the progress, so that the memory budget does not evict the client as one that has
+        // stopped reading.
+        startedCall().addTakenBytes(document.length);
+        requestNextResponse();
     }
 
-    private void requestMore() {
+    private void requestNextResponse() {
         if (responder.isWritable()) {
             startedCall().readResponse();
         } else {
@@ -407,28 +412,28 @@ final class GatewayCall implements Exchange {
      * Announces the size of a document, and then writes it in pieces, so that it is sent as one
      * HTTP chunk. Clients such as OpenStack's etcd3gw parse each chunk alone.
      */
-    private void writeAnnounced(byte[] encoded, Consumer<byte[]> pieces) throws IOException {
+    private void writeAsOneChunk(byte[] encoded, Consumer<byte[]> pieces) throws IOException {
         long size = json.size(encoded);
         loop.execute(() -> {
-            if (!over) {
-                begin(Status.OK);
-                responder.announce(size, /* isLine= */ manyResponses);
+            if (!isOver) {
+                beginResponse(Status.OK);
+                responder.announceDocument(size, /* endsWithLineBreak= */ isServerStreaming);
             }
         });
         json.write(encoded, pacer, pieces);
     }
 
     /** Writes a long response, on a thread that may block. */
-    private void write(EncodedResponse message) {
+    private void writeLongResponse(EncodedResponse message) {
         boolean isWhole = false;
         try {
-            Pieces pieces = new Pieces();
+            PieceSender pieces = new PieceSender();
             if (message.isPaced()) {
-                // It is read from the store while it is written, so its JSON size is not known in
-                // advance.
+                // A paced response is read from the store while it is written, so its JSON size is
+                // not known in advance.
                 json.write(message, pacer, pieces);
             } else {
-                writeAnnounced(message.toByteArray(), pieces);
+                writeAsOneChunk(message.toByteArray(), pieces);
             }
             pieces.end();
             isWhole = true;
@@ -437,29 +442,29 @@ final class GatewayCall implements Exchange {
         } finally {
             message.release();
             boolean succeeded = isWhole;
-            loop.execute(() -> written(succeeded));
+            loop.execute(() -> afterWrite(succeeded));
         }
     }
 
     /**
-     * Continues on the event loop after {@link #write}.
+     * Continues on the event loop after {@link #writeLongResponse}.
      *
      * @param isWhole whether the response was written completely
      */
-    private void written(boolean isWhole) {
+    private void afterWrite(boolean isWhole) {
         isWriting = false;
         Status deferred = deferredStatus;
-        if (over) {
+        if (isOver) {
             return;
         }
         if (!isWhole) {
-            setOver();
-            responder.cutOff();
+            endAndDropRequest();
+            responder.abort();
             startedCall().cancel();
         } else if (deferred != null) {
-            closed(deferred);
-        } else if (manyResponses) {
-            requestMore();
+            onCallClosed(deferred);
+        } else if (isServerStreaming) {
+            requestNextResponse();
         }
     }
 
@@ -467,13 +472,13 @@ final class GatewayCall implements Exchange {
      * Sends the parts of a document to the connection. Holds back one part, so that it knows which
      * one is the last.
      */
-    private final class Pieces implements Consumer<byte[]> {
-        private byte @Nullable [] last;
+    private final class PieceSender implements Consumer<byte[]> {
+        private byte @Nullable [] heldPiece;
 
         @Override
         public void accept(byte[] piece) {
             send(/* endsDocument= */ false);
-            last = piece;
+            heldPiece = piece;
         }
 
         void end() {
@@ -481,15 +486,15 @@ final class GatewayCall implements Exchange {
         }
 
         private void send(boolean endsDocument) {
-            byte[] piece = last;
+            byte[] piece = heldPiece;
             if (piece == null) {
                 return;
             }
             loop.execute(() -> {
-                if (!over) {
-                    begin(Status.OK);
+                if (!isOver) {
+                    beginResponse(Status.OK);
                     responder.chunk(piece, endsDocument);
-                    startedCall().took(piece.length);
+                    startedCall().addTakenBytes(piece.length);
                 }
             });
         }
@@ -499,13 +504,13 @@ final class GatewayCall implements Exchange {
      * Releases the request's memory, and sends the headers of a chunked response unless they were
      * sent already.
      */
-    private void begin(Status status) {
-        body.release();
-        if (!begun) {
-            begun = true;
-            if (policy.chargesBuffers() && manyResponses) {
-                // A message is charged only until the next one is requested, so few unsent bytes
-                // may be left by then.
+    private void beginResponse(Status status) {
+        bodyMemory.release();
+        if (!headersSent) {
+            headersSent = true;
+            if (policy.chargesBuffers() && isServerStreaming) {
+                // A message is charged only until the next one is requested. A short queue makes
+                // sure that few of its bytes are still unsent by then.
                 responder.keepQueueShort();
             }
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
@@ -514,12 +519,12 @@ final class GatewayCall implements Exchange {
     }
 
     /** Completes the HTTP response at the end of the gRPC call. */
-    private void closed(Status status) {
-        body.release();
-        if (over) {
+    private void onCallClosed(Status status) {
+        bodyMemory.release();
+        if (isOver) {
             return;
         }
-        if (body.isWaiting() && !status.isOk()) {
+        if (bodyMemory.isWaiting() && !status.isOk()) {
             // The call has failed while the body was waiting, so the connection must also read
             // again.
             bodyOwner.refused(status);
@@ -529,20 +534,20 @@ final class GatewayCall implements Exchange {
             deferredStatus = status;
             return;
         }
-        byte[] single = response;
-        // A single response has begun before the end of the call only if it is long. It is not
-        // being written any more, so all of it was sent.
-        boolean isSingleSent = begun && !manyResponses;
+        byte[] single = shortResponse;
+        // For a single response, the headers are sent before the end of the call only if the
+        // response is long. No thread is writing it any more, so all of it was sent.
+        boolean isSingleSent = headersSent && !isServerStreaming;
         if (!status.isOk() && !isSingleSent) {
             fail(status);
-        } else if (manyResponses || isSingleSent) {
-            setOver();
-            begin(Status.OK);
+        } else if (isServerStreaming || isSingleSent) {
+            endAndDropRequest();
+            beginResponse(Status.OK);
             responder.finish();
         } else if (single == null) {
             fail(Status.INTERNAL.withDescription("no response"));
         } else {
-            setOver();
+            endAndDropRequest();
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
             responder.respond(HttpStatus.of(Status.Code.OK), JSON, single);
         }
@@ -550,14 +555,14 @@ final class GatewayCall implements Exchange {
 
     /** Responds with an error. Also ends the call, which could otherwise go on for ever. */
     private void fail(Status status) {
-        if (over) {
+        if (isOver) {
             return;
         }
         stop();
         if (isWriting) {
-            responder.cutOff();
-        } else if (manyResponses && call != null) {
-            begin(status);
+            responder.abort();
+        } else if (isServerStreaming && call != null) {
+            beginResponse(status);
             responder.chunk(dialect.streamError(status), /* endsDocument= */ true);
             responder.finish();
         } else {
@@ -570,10 +575,10 @@ final class GatewayCall implements Exchange {
         cancel();
     }
 
-    private final class Responses implements LocalCall.Caller {
+    private final class ResponseReceiver implements LocalCall.Caller {
         @Override
-        public void readOn() {
-            responder.readOn();
+        public void readyForRequest() {
+            responder.resumeReading();
         }
 
         @Override
@@ -583,19 +588,19 @@ final class GatewayCall implements Exchange {
 
         @Override
         public void response(EncodedResponse message) {
-            if (over) {
+            if (isOver) {
                 message.release();
             } else if (!message.isPaced() && message.size() <= SHORT_BYTES_MAX) {
                 handleShortResponse(message);
             } else {
                 isWriting = true;
-                background.execute(() -> write(message));
+                background.execute(() -> writeLongResponse(message));
             }
         }
 
         @Override
         public void closed(Status status) {
-            GatewayCall.this.closed(status);
+            GatewayCall.this.onCallClosed(status);
         }
     }
 }

@@ -52,7 +52,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Routes each HTTP request on the client port: to a {@link GatewayCall} for the JSON API below
  * {@code /v3/}, to the console and debug pages, or to the endpoints for health and metrics. It also
- * checks the {@code Host} header, and adds the headers for CORS.
+ * checks the {@code Host} header, adds the headers for CORS, and limits how many HTTP/1.1 requests
+ * begin in each round of an event loop.
  */
 public final class HttpGateway implements DispatchedHttp {
     private static final String JSON = "application/json";
@@ -60,10 +61,11 @@ public final class HttpGateway implements DispatchedHttp {
     private static final Pattern METADATA_NAME = Pattern.compile("[0-9a-z_.-]+");
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,18}[HMSmun]");
 
-    // At most REQUESTS_PER_ROUND HTTP/1.1 requests of this store begin in one round of an event
-    // loop, and one more for each NANOS_PER_EXTRA that the loop spends on other work.
+    // The throttle lets REQUESTS_PER_ROUND of this store's HTTP/1.1 requests begin in each round of
+    // an event loop. It allows one more for each NANOS_PER_EXTRA_REQUEST that the loop spends on
+    // other work.
     static final int REQUESTS_PER_ROUND = 8;
-    private static final long NANOS_PER_EXTRA = 500_000;
+    private static final long NANOS_PER_EXTRA_REQUEST = 500_000;
 
     /**
      * The paths of health checks, lease renewals and compactions. These requests have a queue of
@@ -77,16 +79,16 @@ public final class HttpGateway implements DispatchedHttp {
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
     private final JsonDialect dialect;
-    private final List<HttpPages> sites;
-    private final JsonShape.Shapes shapes = new JsonShape.Shapes();
-    private final EventLoopThrottle turns = newTurns();
-    private final EventLoopThrottle vitalTurns = newTurns();
-    private final Executor background;
+    private final List<HttpPages> extraPages;
+    private final JsonShape.Cache shapes = new JsonShape.Cache();
+    private final EventLoopThrottle throttle = newThrottle();
+    private final EventLoopThrottle vitalThrottle = newThrottle();
+    private final Executor responseWriters;
     private final Executor parsers;
 
     /**
-     * @param sites serve further paths, such as the console and the debug pages
-     * @param background writes long responses as fast as their receivers accept them; virtual
+     * @param extraPages serve further paths, such as the console and the debug pages
+     * @param responseWriters writes long responses as fast as their receivers accept them; virtual
      *     threads
      * @param parsers parses long requests; platform threads
      */
@@ -95,12 +97,12 @@ public final class HttpGateway implements DispatchedHttp {
             StatusEndpoints endpoints,
             HttpOptions options,
             BooleanSupplier isAuthEnabled,
-            List<HttpPages> sites,
-            Executor background,
+            List<HttpPages> extraPages,
+            Executor responseWriters,
             Executor parsers) {
-        this.background = background;
+        this.responseWriters = responseWriters;
         this.parsers = parsers;
-        this.sites = List.copyOf(sites);
+        this.extraPages = List.copyOf(extraPages);
         this.services = services;
         this.endpoints = endpoints;
         this.dialect = new JsonDialect(() -> endpoints.runsAs(CompatVersion.V3_5));
@@ -124,19 +126,19 @@ public final class HttpGateway implements DispatchedHttp {
                 new JsonResponses(
                                 RangeResponse.getDescriptor(),
                                 /* isStream= */ false,
-                                new JsonShape.Shapes())
-                        .whole(RangeResponse.newBuilder().setCount(1).build().toByteArray());
+                                new JsonShape.Cache())
+                        .toJson(RangeResponse.newBuilder().setCount(1).build().toByteArray());
     }
 
     @Override
-    public boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
+    public boolean takeTurnOrWait(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
         boolean isVital = VITAL_PATH.matcher(request.uri()).lookingAt();
-        return (isVital ? vitalTurns : turns).take(loop, begin);
+        return (isVital ? vitalThrottle : throttle).admitOrQueue(loop, begin);
     }
 
-    private static EventLoopThrottle newTurns() {
+    private static EventLoopThrottle newThrottle() {
         return new EventLoopThrottle(
-                REQUESTS_PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
+                REQUESTS_PER_ROUND, NANOS_PER_EXTRA_REQUEST, new SystemClock()::monotonicNanos);
     }
 
     @Override
@@ -154,16 +156,18 @@ public final class HttpGateway implements DispatchedHttp {
         // The identity is null without TLS, and only then does the whitelist of hosts apply.
         if (identity == null && !options.allowsHost(host)) {
             HttpConnection.refuse(
-                    response, HttpResponseStatus.MISDIRECTED_REQUEST, unknownHost(host) + "\n");
+                    response,
+                    HttpResponseStatus.MISDIRECTED_REQUEST,
+                    unknownHostMessage(host) + "\n");
             return HttpConnection.IgnoredBody.INSTANCE;
         }
-        allowOrigin(request, response);
+        addCorsHeaders(request, response);
         if (request.method().equals(HttpMethod.OPTIONS)) {
             response.respond(HttpResponseStatus.OK, /* contentType= */ "", new byte[0]);
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
-        if (CleanPath.redirects(request.method(), uri, response)) {
+        if (CleanPath.redirectIfUnclean(request.method(), uri, response)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         String path = uri.path();
@@ -172,7 +176,7 @@ public final class HttpGateway implements DispatchedHttp {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         if (options.gatewayEnabled() && GatewayRoutes.isGatewayPath(path)) {
-            if (identity != null && namesUser(identity)) {
+            if (identity != null && certificateIdentifiesUser(identity)) {
                 HttpConnection.refuse(
                         response,
                         HttpResponseStatus.BAD_REQUEST,
@@ -182,9 +186,9 @@ public final class HttpGateway implements DispatchedHttp {
             }
             Origin origin =
                     Origin.of(response.client(), identity == null ? "" : identity.commonName());
-            return call(request, origin, path, response, loop);
+            return startGatewayCall(request, origin, path, response, loop);
         }
-        for (HttpPages site : sites) {
+        for (HttpPages site : extraPages) {
             if (site.handle(request.method(), path, response)) {
                 return HttpConnection.IgnoredBody.INSTANCE;
             }
@@ -210,21 +214,22 @@ public final class HttpGateway implements DispatchedHttp {
                         && (identity == null
                                 ? options.allowsHost(
                                         hostName(request.headers().get(HttpHeaderNames.HOST)))
-                                : !namesUser(identity));
+                                : !certificateIdentifiesUser(identity));
         return isAllowed ? GatewayCall.documentBytesMax(options.messageBytesMax()) : 0;
     }
 
     /**
-     * Whether a client's certificate would name a user. The gateway refuses such a client, as etcd
-     * does: its clients authenticate with a token, so the name would be misleading.
+     * Whether a client's certificate would identify a user on a gRPC call. The gateway refuses such
+     * a client, as etcd does, because it authenticates only by token and would silently ignore that
+     * user.
      */
-    private boolean namesUser(RemoteIdentity identity) {
-        return options.certificatesNameUsers()
+    private boolean certificateIdentifiesUser(RemoteIdentity identity) {
+        return options.certificateIdentifiesUser()
                 && !identity.commonName().isEmpty()
                 && isAuthEnabled.getAsBoolean();
     }
 
-    private Exchange call(
+    private Exchange startGatewayCall(
             HttpRequest request,
             Origin origin,
             String path,
@@ -241,7 +246,7 @@ public final class HttpGateway implements DispatchedHttp {
         if (!request.method().equals(HttpMethod.POST)) {
             refuse(
                     response,
-                    dialect.wrongMethod(),
+                    dialect.wrongMethodStatus(),
                     Status.UNIMPLEMENTED.withDescription("Method Not Allowed"));
             return HttpConnection.IgnoredBody.INSTANCE;
         }
@@ -255,20 +260,20 @@ public final class HttpGateway implements DispatchedHttp {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         Deadline deadline = nanos == 0 ? null : Deadline.after(nanos, TimeUnit.NANOSECONDS);
-        Headers headers = headers(request);
+        Headers headers = grpcHeaders(request);
         // As in etcd, a certificate names no user here: clients of the gateway need a token.
         Client client = Client.local(origin, /* certificateUser= */ null);
         return new GatewayCall(
                 caller -> services.call(method, headers, client, deadline, loop, caller),
-                ofMessages(method),
+                asMessageMethod(method),
                 new JsonResponses(
-                        responseOf(method),
+                        responseTypeOf(method),
                         /* isStream= */ !method.getType().serverSendsOneMessage(),
                         shapes),
                 dialect,
                 response,
                 loop,
-                background,
+                responseWriters,
                 parsers,
                 options.messageBytesMax(),
                 options.policy(),
@@ -279,7 +284,7 @@ public final class HttpGateway implements DispatchedHttp {
                         GatewayCall.documentBytesMax(options.messageBytesMax())));
     }
 
-    private static Descriptor responseOf(MethodDescriptor<?, ?> method) {
+    private static Descriptor responseTypeOf(MethodDescriptor<?, ?> method) {
         var marshaller = (PrototypeMarshaller<?>) method.getResponseMarshaller();
         return ((Message) Objects.requireNonNull(marshaller.getMessagePrototype()))
                 .getDescriptorForType();
@@ -290,7 +295,7 @@ public final class HttpGateway implements DispatchedHttp {
      * messages.
      */
     @SuppressWarnings("unchecked")
-    static MethodDescriptor<Message, Message> ofMessages(MethodDescriptor<?, ?> method) {
+    static MethodDescriptor<Message, Message> asMessageMethod(MethodDescriptor<?, ?> method) {
         return (MethodDescriptor<Message, Message>) method;
     }
 
@@ -299,7 +304,7 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     /** Adds the CORS headers to the response, if the request's origin is allowed. */
-    private void allowOrigin(HttpRequest request, HttpResponder response) {
+    private void addCorsHeaders(HttpRequest request, HttpResponder response) {
         String allowed = null;
         if (options.corsOrigins().contains("*")) {
             allowed = "*";
@@ -335,7 +340,7 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     /** The headers that the services see, under the same names as behind etcd's gateway. */
-    private static Headers headers(HttpRequest request) {
+    private static Headers grpcHeaders(HttpRequest request) {
         List<String> metadata = new ArrayList<>();
         for (Map.Entry<String, String> header : request.headers()) {
             String name = header.getKey().toLowerCase(Locale.ROOT);
@@ -374,7 +379,7 @@ public final class HttpGateway implements DispatchedHttp {
                 : name;
     }
 
-    private static String unknownHost(String host) {
+    private static String unknownHostMessage(String host) {
         return "\netcd received your request, but the Host header was unrecognized.\n\n"
                 + "To fix this, choose one of the following options:\n"
                 + "- Enable TLS, then any HTTPS request will be allowed.\n"

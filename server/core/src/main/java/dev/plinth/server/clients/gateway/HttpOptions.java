@@ -10,7 +10,7 @@ import java.util.Set;
  * @param gatewayEnabled whether to offer the JSON gateway
  * @param corsOrigins origins from which browsers may send requests; {@code *} for all
  * @param hostWhitelist host names accepted in requests without TLS; empty or {@code *} for all
- * @param certificatesNameUsers whether a client's certificate identifies its user
+ * @param certificateIdentifiesUser whether a client's certificate identifies its user
  * @param messageBytesMax maximum message size that a service accepts
  * @param policy the store's additional limits for its clients, which only keyspaces have
  * @param memory the budget that requests wait for
@@ -19,7 +19,7 @@ public record HttpOptions(
         boolean gatewayEnabled,
         Set<String> corsOrigins,
         Set<String> hostWhitelist,
-        boolean certificatesNameUsers,
+        boolean certificateIdentifiesUser,
         int messageBytesMax,
         ClientPolicy policy,
         MemoryBudget memory) {

@@ -14,26 +14,26 @@ import java.util.function.BooleanSupplier;
  * fields in an error. Errors then have the fields of 3.5 as well as those of later versions.
  * Requests are also parsed more leniently, and two HTTP statuses differ. Any thread.
  *
- * @param isOld whether the member runs as 3.5 at the moment; it is asked only for errors and
+ * @param isEtcd35 whether the member runs as 3.5 at the moment; it is asked only for errors and
  *     unusual requests
  */
-record JsonDialect(BooleanSupplier isOld) {
+record JsonDialect(BooleanSupplier isEtcd35) {
     /** The dialect of etcd 3.6 and later. */
     static final JsonDialect CURRENT = new JsonDialect(() -> false);
 
     Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
-        return JsonMapping.parse(document, prototype, isOld);
+        return JsonMapping.parse(document, prototype, isEtcd35);
     }
 
     HttpResponseStatus httpStatus(Status status) {
-        return status.getCode() == Status.Code.CANCELLED && isOld.getAsBoolean()
+        return status.getCode() == Status.Code.CANCELLED && isEtcd35.getAsBoolean()
                 ? HttpResponseStatus.REQUEST_TIMEOUT
                 : HttpStatus.of(status.getCode());
     }
 
     /** The HTTP status for a request whose method is not POST. */
-    HttpResponseStatus wrongMethod() {
-        return isOld.getAsBoolean()
+    HttpResponseStatus wrongMethodStatus() {
+        return isEtcd35.getAsBoolean()
                 ? HttpResponseStatus.METHOD_NOT_ALLOWED
                 : HttpResponseStatus.NOT_IMPLEMENTED;
     }
@@ -41,7 +41,7 @@ record JsonDialect(BooleanSupplier isOld) {
     /** The body of a failed call. */
     byte[] error(Status status) {
         String current = JsonMapping.error(status);
-        if (!isOld.getAsBoolean()) {
+        if (!isEtcd35.getAsBoolean()) {
             return JsonMapping.utf8(current);
         }
         String text = JsonStrings.quote(Objects.requireNonNullElse(status.getDescription(), ""));
@@ -52,7 +52,7 @@ record JsonDialect(BooleanSupplier isOld) {
     /** The last line of a failed stream. */
     byte[] streamError(Status status) {
         String fields = JsonMapping.error(status);
-        if (isOld.getAsBoolean()) {
+        if (isEtcd35.getAsBoolean()) {
             HttpResponseStatus http = httpStatus(status);
             fields =
                     "{\"grpc_code\":"

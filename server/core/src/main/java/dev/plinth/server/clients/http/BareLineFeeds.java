@@ -11,9 +11,9 @@ import io.netty.util.AttributeKey;
  * shell do. It comes before the decoder, adds the missing CRs, and removes itself from the pipeline
  * after the headers.
  *
- * <p>A proxy in front may read such lines differently, and so take a second request for a part of
- * the first. Therefore the server must close the connection after its response if {@link
- * #wereUsed}. The lines of a chunked body and of later requests still need CR LF. Belongs to the
+ * <p>A proxy in front may read such lines differently, and mistake a second request for a part of
+ * the first. So if {@link #wereUsed} is true, the server must close the connection after its
+ * response. The lines of a chunked body and of later requests still need CR LF. Belongs to the
  * event loop.
  */
 final class BareLineFeeds extends ChannelInboundHandlerAdapter {
@@ -38,16 +38,16 @@ final class BareLineFeeds extends ChannelInboundHandlerAdapter {
             ctx.fireChannelRead(message);
             return;
         }
-        ByteBuf mended = null;
+        ByteBuf copyWithCr = null;
         boolean haveHeadersEnded = false;
         for (int at = bytes.readerIndex(); at < bytes.writerIndex() && !haveHeadersEnded; at++) {
             byte next = bytes.getByte(at);
             if (next == '\n') {
                 if (!isAfterCr) {
                     ctx.channel().attr(USED).set(true);
-                    mended = mended == null ? ctx.alloc().buffer() : mended;
+                    copyWithCr = copyWithCr == null ? ctx.alloc().buffer() : copyWithCr;
                     // Move the bytes before this LF to the copy, which advances the reader index.
-                    mended.writeBytes(bytes, at - bytes.readerIndex()).writeByte('\r');
+                    copyWithCr.writeBytes(bytes, at - bytes.readerIndex()).writeByte('\r');
                 }
                 // An empty line ends the headers, unless it comes before the request.
                 haveHeadersEnded = hasRequestBegun && !hasLineText;
@@ -58,13 +58,13 @@ final class BareLineFeeds extends ChannelInboundHandlerAdapter {
             }
             isAfterCr = next == '\r';
         }
-        if (mended != null) {
-            mended.writeBytes(bytes);
+        if (copyWithCr != null) {
+            copyWithCr.writeBytes(bytes);
             bytes.release();
         }
         if (haveHeadersEnded) {
             ctx.pipeline().remove(this);
         }
-        ctx.fireChannelRead(mended == null ? bytes : mended);
+        ctx.fireChannelRead(copyWithCr == null ? bytes : copyWithCr);
     }
 }

@@ -15,12 +15,12 @@ import java.util.HexFormat;
  */
 public final class CleanPath {
     /** Characters that need no escaping in a redirect's path, in addition to letters and digits. */
-    private static final String PLAIN = "-_.~$&+,/:;=@";
+    private static final String UNESCAPED_CHARACTERS = "-_.~$&+,/:;=@";
 
     private CleanPath() {}
 
     /** Responds with a redirect and returns true, unless the path is already clean. */
-    public static boolean redirects(
+    public static boolean redirectIfUnclean(
             HttpMethod method, QueryStringDecoder uri, HttpResponder response) {
         String path = uri.path();
         if (!path.startsWith("/")) {
@@ -38,13 +38,13 @@ public final class CleanPath {
     public static void redirect(
             String clean, HttpMethod method, QueryStringDecoder uri, HttpResponder response) {
         String query = uri.rawQuery();
-        String target = escaped(clean) + (query.isEmpty() ? "" : "?" + query);
+        String target = percentEncode(clean) + (query.isEmpty() ? "" : "?" + query);
         response.header("Location", target);
         if (method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD)) {
             response.respond(
                     HttpResponseStatus.TEMPORARY_REDIRECT,
                     "text/html; charset=utf-8",
-                    ("<a href=\"" + html(target) + "\">Temporary Redirect</a>.\n\n")
+                    ("<a href=\"" + escapeHtml(target) + "\">Temporary Redirect</a>.\n\n")
                             .getBytes(UTF_8));
         } else {
             response.respond(
@@ -69,12 +69,14 @@ public final class CleanPath {
         return path.endsWith("/") && clean.length() > 1 ? clean + "/" : clean;
     }
 
-    private static String escaped(String path) {
+    private static String percentEncode(String path) {
         StringBuilder text = new StringBuilder(path.length());
         for (byte each : path.getBytes(UTF_8)) {
             char ascii = (char) (each & 0xFF);
             // The bytes of characters beyond ASCII are negative.
-            if (each > 0 && (Character.isLetterOrDigit(ascii) || PLAIN.indexOf(ascii) >= 0)) {
+            if (each > 0
+                    && (Character.isLetterOrDigit(ascii)
+                            || UNESCAPED_CHARACTERS.indexOf(ascii) >= 0)) {
                 text.append(ascii);
             } else {
                 text.append('%').append(HexFormat.of().withUpperCase().toHexDigits(each));
@@ -83,7 +85,7 @@ public final class CleanPath {
         return text.toString();
     }
 
-    private static String html(String text) {
+    private static String escapeHtml(String text) {
         return text.replace("&", "&amp;")
                 .replace("<", "&lt;")
                 .replace(">", "&gt;")

@@ -12,8 +12,8 @@ public interface Exchange {
     void content(ByteBuf bytes);
 
     /**
-     * Reports how many bytes a web socket now buffers for a long frame that is not complete; may be
-     * 0.
+     * Reports how many bytes of a long, incomplete frame a web socket now holds in its buffer; may
+     * be 0.
      */
     default void buffered(int bytes) {}
 
@@ -25,15 +25,15 @@ public interface Exchange {
 
     /**
      * Whether the exchange accepts more of the body right now. After returning false, it calls
-     * {@link HttpResponder#readOn} once it has room again.
+     * {@link HttpResponder#resumeReading} once it has room again.
      */
     default boolean hasRoom() {
         return true;
     }
 
     /**
-     * Whether the exchange has no room because it waits for memory. It then still takes what the
-     * client has sent already.
+     * Whether {@link #hasRoom} is false because the exchange waits for memory. It then still
+     * accepts the bytes that the client has already sent.
      */
     default boolean awaitsMemory() {
         return false;

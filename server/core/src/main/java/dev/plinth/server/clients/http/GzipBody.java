@@ -31,7 +31,7 @@ public final class GzipBody {
         return false;
     }
 
-    public static byte[] of(byte[] content) {
+    public static byte[] compress(byte[] content) {
         ByteArrayOutputStream compressed = new ByteArrayOutputStream(content.length / 4);
         try (GZIPOutputStream gzip = new GZIPOutputStream(compressed)) {
             gzip.write(content);

@@ -23,12 +23,12 @@ final class HeaderDeadline extends ChannelInboundHandlerAdapter {
         END_OF_BODY
     }
 
-    private final long seconds;
+    private final long timeoutSeconds;
     private Awaited awaited = Awaited.REQUEST;
     private @Nullable Future<?> timer;
 
-    HeaderDeadline(long seconds) {
-        this.seconds = seconds;
+    HeaderDeadline(long timeoutSeconds) {
+        this.timeoutSeconds = timeoutSeconds;
     }
 
     @Override
@@ -39,7 +39,7 @@ final class HeaderDeadline extends ChannelInboundHandlerAdapter {
         // If these bytes complete the headers, this calls decoded(), which changes awaited.
         ctx.fireChannelRead(bytes);
         if (awaited == Awaited.END_OF_HEADERS && timer == null) {
-            timer = ctx.executor().schedule(() -> close(ctx), seconds, TimeUnit.SECONDS);
+            timer = ctx.executor().schedule(() -> close(ctx), timeoutSeconds, TimeUnit.SECONDS);
         }
     }
 
@@ -51,14 +51,14 @@ final class HeaderDeadline extends ChannelInboundHandlerAdapter {
     void decoded(Object message) {
         if (message instanceof HttpRequest) {
             awaited = Awaited.END_OF_BODY;
-            cancel();
+            cancelTimer();
         }
         if (message instanceof LastHttpContent) {
             awaited = Awaited.REQUEST;
         }
     }
 
-    private void cancel() {
+    private void cancelTimer() {
         Future<?> pending = timer;
         if (pending != null) {
             pending.cancel(false);
@@ -68,12 +68,12 @@ final class HeaderDeadline extends ChannelInboundHandlerAdapter {
 
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        cancel();
+        cancelTimer();
     }
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        cancel();
+        cancelTimer();
         ctx.fireChannelInactive();
     }
 }

@@ -16,9 +16,10 @@ import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes one response to an HTTP/1.1 connection. It frames the chunks itself, because Netty's
- * encoder makes a chunk of each part, and clients parse each chunk of a stream as a document. All
- * state belongs to the event loop.
+ * Writes one response to an HTTP/1.1 connection. Clients of a streamed response expect one whole
+ * JSON document in each HTTP chunk. A long document is written in several parts, and Netty's
+ * encoder would make a chunk of each part. So this class frames the chunks itself. All state
+ * belongs to the event loop.
  */
 final class Http1Response implements HttpResponder {
     private final ChannelHandlerContext ctx;
@@ -31,13 +32,13 @@ final class Http1Response implements HttpResponder {
      */
     private final boolean isHttp10;
 
-    private final boolean isHead;
+    private final boolean isHeadRequest;
     private boolean keepsAlive;
     private boolean isComplete;
 
     /**
-     * Whether {@link #announce} has sent the size of a chunk, and the chunk's end has not been sent
-     * yet.
+     * Whether {@link #announceDocument} has sent the size of a chunk, and the chunk's end has not
+     * been sent yet.
      */
     private boolean isWithinChunk;
 
@@ -45,8 +46,8 @@ final class Http1Response implements HttpResponder {
 
     /**
      * @param keepsAlive whether another request may follow
-     * @param onProgress runs on the loop when the response is complete, or its exchange has room
-     *     again
+     * @param onProgress runs on the loop when the response is complete, or when the request's
+     *     handler can take more of the body
      */
     Http1Response(
             ChannelHandlerContext ctx,
@@ -58,7 +59,7 @@ final class Http1Response implements HttpResponder {
         this.onProgress = onProgress;
         boolean isValid = request.decoderResult().isSuccess();
         this.isHttp10 = isValid && request.protocolVersion().equals(HttpVersion.HTTP_1_0);
-        this.isHead = isValid && request.method().equals(HttpMethod.HEAD);
+        this.isHeadRequest = isValid && request.method().equals(HttpMethod.HEAD);
         this.lastWrite = ctx.newSucceededFuture();
     }
 
@@ -99,11 +100,13 @@ final class Http1Response implements HttpResponder {
     @Override
     public void respond(HttpResponseStatus status, String contentType, byte[] body) {
         onLoop(() -> {
-            ResponseHead.complete(headers, contentType);
+            ResponseHead.addContentTypeAndDate(headers, contentType);
             headers.setInt("Content-Length", body.length);
-            send(head(status), isHead ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(body));
+            send(
+                    head(status),
+                    isHeadRequest ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(body));
             // Count the body toward the connection's memory until it is sent.
-            ConnectionMeter.includeUntil(lastWrite, isHead ? 0 : body.length);
+            ConnectionMeter.includeUntilSent(lastWrite, isHeadRequest ? 0 : body.length);
             complete();
         });
     }
@@ -111,7 +114,7 @@ final class Http1Response implements HttpResponder {
     @Override
     public void begin(HttpResponseStatus status, String contentType) {
         onLoop(() -> {
-            ResponseHead.complete(headers, contentType);
+            ResponseHead.addContentTypeAndDate(headers, contentType);
             if (isHttp10) {
                 keepsAlive = false;
             } else {
@@ -135,16 +138,16 @@ final class Http1Response implements HttpResponder {
     }
 
     @Override
-    public void announce(long documentBytes, boolean isLine) {
+    public void announceDocument(long documentBytes, boolean isLine) {
         onLoop(() -> {
             if (!isHttp10) {
                 isWithinChunk = true;
-                var _ = ctx.write(chunkSize(documentBytes), ctx.voidPromise());
+                var _ = ctx.write(chunkSizeLine(documentBytes), ctx.voidPromise());
             }
         });
     }
 
-    private static ByteBuf chunkSize(long bytes) {
+    private static ByteBuf chunkSizeLine(long bytes) {
         return ResponseHead.bytes(Long.toHexString(bytes) + "\r\n");
     }
 
@@ -159,13 +162,13 @@ final class Http1Response implements HttpResponder {
                 send(content, ResponseHead.bytes("\r\n"));
             } else if (bytes.length > 0) {
                 // Empty parts are skipped, because an empty chunk would end the response.
-                send(chunkSize(bytes.length), content, ResponseHead.bytes("\r\n"));
+                send(chunkSizeLine(bytes.length), content, ResponseHead.bytes("\r\n"));
             }
         });
     }
 
     @Override
-    public void cutOff() {
+    public void abort() {
         var _ = ctx.close();
     }
 
@@ -199,7 +202,7 @@ final class Http1Response implements HttpResponder {
     }
 
     @Override
-    public void readOn() {
+    public void resumeReading() {
         onLoop(onProgress);
     }
 

@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
-import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.NonGrpcHandlers;
 import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * belongs to the event loop.
  */
 public final class HttpConnection extends ChannelInboundHandlerAdapter
-        implements PlainHttp.Connection {
+        implements NonGrpcHandlers.Connection {
     /** Decides how to handle a request. */
     interface Dispatcher {
         /**
@@ -68,11 +68,12 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
 
         /**
          * Asks whether a request may begin now, and returns false if it must wait; see {@link
-         * EventLoopThrottle#take}.
+         * EventLoopThrottle#admitOrQueue}.
          *
          * @param begin runs when that wait is over, and returns false if the connection has closed
          */
-        default boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
+        default boolean takeTurnOrWait(
+                HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
             return true;
         }
     }
@@ -88,8 +89,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     static final long BODY_PAUSE_SECONDS = 60;
 
     /**
-     * The memory that is assumed for the text of all messages in {@link #ahead} together. They come
-     * from about one read of the socket, and keep that read's buffer or a copy of it.
+     * The assumed memory for the raw bytes of all messages in {@link #queued} together. These
+     * messages come from about one read of the socket, and keep that read's buffer or a copy of it.
      */
     private static final int READ_BYTES = 16 << 10;
 
@@ -100,18 +101,18 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
      * The paths of calls that may never end by themselves, because they wait for their own client
      * or for another one.
      */
-    private static final Pattern ENDLESS =
+    private static final Pattern ENDLESS_CALL_PATHS =
             Pattern.compile(
                     "/v3\\w*/(watch|lease/keepalive|lock/lock|election/(campaign|observe))\\b");
 
     private final Dispatcher dispatcher;
-    private final Consumer<Object> decoded;
+    private final Consumer<Object> onDecoded;
 
     /** Received messages that cannot be handled yet. */
-    private final ArrayDeque<Object> ahead = new ArrayDeque<>();
+    private final ArrayDeque<Object> queued = new ArrayDeque<>();
 
-    /** The estimated memory of the messages in {@link #ahead}, without their text. */
-    private long aheadWeight;
+    /** The estimated memory of the messages in {@link #queued}, without their raw bytes. */
+    private long queuedOverheadBytes;
 
     private @Nullable Exchange exchange;
     private @Nullable Http1Response openResponse;
@@ -120,7 +121,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** Whether a read was requested and has not ended. */
     private boolean readPending = true;
 
-    /** True while {@link #handleAhead} runs, because handling a message may call it again. */
+    /** True while {@link #handleQueued} runs, because handling a message may call it again. */
     private boolean isHandling;
 
     /** True after the last response. We ignore any further requests. */
@@ -135,7 +136,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     private String uri = "";
 
     /** When the latest request began; before the first one, when the connection was set up. */
-    private long requestNanos;
+    private long requestStartNanos;
 
     private @Nullable ChannelHandlerContext context;
 
@@ -154,41 +155,42 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /**
-     * @param decoded called for each received message
+     * @param onDecoded called for each received message
      */
-    HttpConnection(Dispatcher dispatcher, Consumer<Object> decoded) {
+    HttpConnection(Dispatcher dispatcher, Consumer<Object> onDecoded) {
         this.dispatcher = dispatcher;
-        this.decoded = decoded;
+        this.onDecoded = onDecoded;
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         context = ctx;
-        requestNanos = ctx.executor().ticker().nanoTime();
+        requestStartNanos = ctx.executor().ticker().nanoTime();
         ctx.read();
     }
 
     static boolean mayBeEndless(String uri) {
-        return ENDLESS.matcher(uri).lookingAt();
+        return ENDLESS_CALL_PATHS.matcher(uri).lookingAt();
     }
 
     /**
      * Brings the connection closer to its end while the member stops. An idle connection closes,
      * and a request in progress becomes the last one. Returns whether the connection is closing.
      *
-     * @param isLate whether a quick request would have come and ended by now. A call that may never
-     *     end is then cut off
+     * @param isGraceOver whether the drain has lasted long enough for a quick request to arrive and
+     *     finish. A call that may never end is then cut off
      */
     @Override
-    public boolean drain(boolean isLate) {
+    public boolean drain(boolean isGraceOver) {
         ChannelHandlerContext ctx = Objects.requireNonNull(context);
         isLastRequest = true;
         Http1Response current = openResponse;
         if (current == null) {
-            if (isLate || ctx.executor().ticker().nanoTime() - requestNanos > IDLE_NANOS) {
+            if (isGraceOver
+                    || ctx.executor().ticker().nanoTime() - requestStartNanos > IDLE_NANOS) {
                 closeAfterResponse();
             }
-        } else if (isLate && mayBeEndless(uri)) {
+        } else if (isGraceOver && mayBeEndless(uri)) {
             isClosing = true;
             close(ctx);
         } else {
@@ -202,7 +204,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         isLastRequest = true;
         if (openResponse == null && !isClosing) {
             isClosing = true;
-            releaseAhead();
+            releaseQueued();
             Objects.requireNonNull(context)
                     .writeAndFlush(Unpooled.EMPTY_BUFFER)
                     .addListener(ChannelFutureListener.CLOSE);
@@ -215,16 +217,16 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             ReferenceCountUtil.release(message);
             return;
         }
-        decoded.accept(message);
-        endBodyPause();
-        ahead.add(message);
-        aheadWeight += MeteredRequestDecoder.weigh(message);
-        handleAhead(ctx);
+        onDecoded.accept(message);
+        cancelBodyDeadline();
+        queued.add(message);
+        queuedOverheadBytes += MeteredRequestDecoder.overheadBytes(message);
+        handleQueued(ctx);
     }
 
     /** About how much memory the messages take that cannot be handled yet. */
-    long aheadBytes() {
-        return ahead.isEmpty() ? 0 : READ_BYTES + aheadWeight;
+    long queuedBytes() {
+        return queued.isEmpty() ? 0 : READ_BYTES + queuedOverheadBytes;
     }
 
     @Override
@@ -234,30 +236,32 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Handles the received messages, up to the end of the request in progress. */
-    private void handleAhead(ChannelHandlerContext ctx) {
+    private void handleQueued(ChannelHandlerContext ctx) {
         if (isHandling) {
             return;
         }
         isHandling = true;
-        while (!ahead.isEmpty() && !(exchange != null && bodyEnded) && hasRoom(ctx)) {
-            if (ahead.peek() instanceof HttpRequest request && !takesTurn(ctx, request)) {
+        while (!queued.isEmpty() && !(exchange != null && bodyEnded) && hasRoom(ctx)) {
+            if (queued.peek() instanceof HttpRequest request && !takeTurnOrWait(ctx, request)) {
                 break;
             }
-            Object message = ahead.remove();
-            aheadWeight -= MeteredRequestDecoder.weigh(message);
+            Object message = queued.remove();
+            queuedOverheadBytes -= MeteredRequestDecoder.overheadBytes(message);
             handle(ctx, message);
         }
         isHandling = false;
     }
 
     /**
-     * Whether the next request may begin now. If not, the dispatcher calls {@link #turnCame} later.
+     * Whether the next request may begin now. If not, the dispatcher calls {@link #onTurnGiven}
+     * later.
      */
-    private boolean takesTurn(ChannelHandlerContext ctx, HttpRequest request) {
+    private boolean takeTurnOrWait(ChannelHandlerContext ctx, HttpRequest request) {
         boolean passes =
                 switch (turn) {
                     case NOT_ASKED ->
-                            dispatcher.takesTurn(request, ctx.executor(), () -> turnCame(ctx));
+                            dispatcher.takeTurnOrWait(
+                                    request, ctx.executor(), () -> onTurnGiven(ctx));
                     case AWAITED -> false;
                     case GIVEN -> true;
                 };
@@ -266,13 +270,13 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Begins the request that has waited. Returns false if the connection has closed meanwhile. */
-    private boolean turnCame(ChannelHandlerContext ctx) {
+    private boolean onTurnGiven(ChannelHandlerContext ctx) {
         if (!ctx.channel().isActive()) {
             return false;
         }
         turn = Turn.GIVEN;
         try {
-            readOn(ctx);
+            handleAndReadMore(ctx);
         } catch (RuntimeException | Error fault) {
             // No handler of the connection sees this exception. Close the connection, or its client
             // would wait for ever.
@@ -286,8 +290,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         return ctx.channel().isWritable() && (current == null || current.hasRoom());
     }
 
-    private void readOn(ChannelHandlerContext ctx) {
-        handleAhead(ctx);
+    private void handleAndReadMore(ChannelHandlerContext ctx) {
+        handleQueued(ctx);
         readMore(ctx);
     }
 
@@ -300,13 +304,13 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             closeIfAbandoned(ctx);
             return;
         }
-        if (ahead.isEmpty() && !readPending && hasRoom(ctx)) {
+        if (queued.isEmpty() && !readPending && hasRoom(ctx)) {
             readPending = true;
             ctx.read();
         }
         // A pause counts against the client only while a read is pending, and all received messages
         // are handled.
-        boolean isWaiting = readPending && ahead.isEmpty();
+        boolean isWaiting = readPending && queued.isEmpty();
         Exchange current = exchange;
         if (isWaiting
                 && current != null
@@ -322,17 +326,17 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof ChannelInputShutdownEvent) {
             hasInputEnded = true;
-            readOn(ctx);
+            handleAndReadMore(ctx);
         }
         ctx.fireUserEventTriggered(event);
     }
 
     /**
-     * Decides what happens after the client has closed its half of the connection. A probe through
-     * {@code nc} or {@code socat} does that after its request, and still gets the response. But
-     * such a probe looks just like a client that has gone. So a call of the JSON API, which may
-     * wait for a lock, is cancelled as in etcd. Those calls are the ones whose exchange is not
-     * {@link IgnoredBody}.
+     * Decides what happens after the client has closed its half of the connection. A health check
+     * through {@code nc} or {@code socat} does that after its request, and must still get the
+     * response. But a client that has gone looks the same, and its call of the JSON API might go on
+     * waiting for a lock. So calls of the JSON API are cancelled, as in etcd. Their exchange is
+     * never {@link IgnoredBody}.
      */
     private void closeIfAbandoned(ChannelHandlerContext ctx) {
         Exchange current = exchange;
@@ -341,7 +345,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         }
         if (current != null && current != IgnoredBody.INSTANCE) {
             close(ctx);
-        } else if (ahead.isEmpty() && (current == null || !bodyEnded)) {
+        } else if (queued.isEmpty() && (current == null || !bodyEnded)) {
             // There is no request in progress, or its body can never be completed.
             isClosing = true;
             ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
@@ -353,7 +357,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Cancels the deadline for the client's pause within a body. */
-    private void endBodyPause() {
+    private void cancelBodyDeadline() {
         Future<?> pending = bodyDeadline;
         if (pending != null) {
             pending.cancel(false);
@@ -395,7 +399,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     private void begin(ChannelHandlerContext ctx, HttpRequest request) {
         request.setUri(withoutHost(request.uri()));
         uri = request.uri();
-        requestNanos = ctx.executor().ticker().nanoTime();
+        requestStartNanos = ctx.executor().ticker().nanoTime();
         Predicate<HttpRequest> isMisdirected = ctx.channel().attr(IS_MISDIRECTED).get();
         HttpResponseStatus refusal =
                 isMisdirected != null && isMisdirected.test(request)
@@ -406,7 +410,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
                         && !isLastRequest
                         && HttpUtil.isKeepAlive(request)
                         && !BareLineFeeds.wereUsed(ctx.channel());
-        Http1Response next =
+        Http1Response response =
                 new Http1Response(
                         ctx,
                         request,
@@ -414,36 +418,36 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
                         () -> {
                             finishIfComplete(ctx);
                             // This also skips the rest of a body that no one needs.
-                            readOn(ctx);
+                            handleAndReadMore(ctx);
                         });
-        openResponse = next;
+        openResponse = response;
         // The length of a refused request's body is in doubt, so the connection ends without it.
         bodyEnded = refusal != null;
         if (refusal != null) {
             exchange = IgnoredBody.INSTANCE;
-            next.respond(refusal, HttpResponder.TEXT, JsonMapping.utf8(refusal.toString()));
+            response.respond(refusal, HttpResponder.TEXT, JsonMapping.utf8(refusal.toString()));
             return;
         }
         if (HttpUtil.is100ContinueExpected(request)) {
-            next.sendContinue();
+            response.sendContinue();
         }
         RemoteIdentity identity = RemoteIdentity.of(ctx.channel());
-        if (WebSocketHandshake.isWanted(request) && !hasInputEnded) {
+        if (WebSocketHandshake.isUpgradeRequest(request) && !hasInputEnded) {
             int bytesMax = dispatcher.webSocketBytesMax(request, identity);
             if (bytesMax > 0) {
                 HttpResponseStatus invalid = WebSocketHandshake.refusal(request);
                 if (invalid == null) {
-                    releaseAhead();
+                    releaseQueued();
                     WebSocketConnection.open(ctx, dispatcher, request, bytesMax);
                 } else {
                     exchange = IgnoredBody.INSTANCE;
-                    next.header("Sec-Websocket-Version", "13");
-                    refuse(next, invalid, invalid.reasonPhrase() + "\n");
+                    response.header("Sec-Websocket-Version", "13");
+                    refuse(response, invalid, invalid.reasonPhrase() + "\n");
                 }
                 return;
             }
         }
-        exchange = dispatcher.dispatch(request, next, ctx.executor(), identity);
+        exchange = dispatcher.dispatch(request, response, ctx.executor(), identity);
     }
 
     /**
@@ -461,7 +465,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             return HttpResponseStatus.NOT_IMPLEMENTED;
         }
         if (failure != null
-                || !isReadable(request.uri())
+                || !hasValidEscapes(request.uri())
                 || headers.getAll(HttpHeaderNames.HOST).size() > 1) {
             return HttpResponseStatus.BAD_REQUEST;
         }
@@ -498,7 +502,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Whether the escape sequences in the URI are valid. */
-    static boolean isReadable(String uri) {
+    static boolean hasValidEscapes(String uri) {
         try {
             QueryStringDecoder parts = new QueryStringDecoder(uri);
             // Neither result is ever null. The calls decode the URI, and throw if that fails.
@@ -519,11 +523,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         uri = "";
         if (!current.keepsAlive() || isLastRequest) {
             isClosing = true;
-            releaseAhead();
+            releaseQueued();
             current.closeWhenSent();
             return;
         }
-        readOn(ctx);
+        handleAndReadMore(ctx);
     }
 
     @Override
@@ -535,25 +539,25 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         if (current != null) {
             current.writable();
         }
-        readOn(ctx);
+        handleAndReadMore(ctx);
     }
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        endBodyPause();
+        cancelBodyDeadline();
         Exchange current = exchange;
         exchange = null;
         openResponse = null;
-        releaseAhead();
+        releaseQueued();
         if (current != null) {
             current.aborted();
         }
     }
 
-    private void releaseAhead() {
-        ahead.forEach(ReferenceCountUtil::release);
-        ahead.clear();
-        aheadWeight = 0;
+    private void releaseQueued() {
+        queued.forEach(ReferenceCountUtil::release);
+        queued.clear();
+        queuedOverheadBytes = 0;
     }
 
     @Override

@@ -2,7 +2,7 @@ package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.Destination;
-import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.NonGrpcHandlers;
 import dev.plinth.server.clients.listener.Router;
 import dev.plinth.server.clients.listener.RoutingHandler;
 import dev.plinth.server.clients.listener.SocketLoops;
@@ -39,46 +39,49 @@ public final class HttpListener implements AutoCloseable {
      * @throws IOException if the address cannot be bound
      */
     public static HttpListener start(
-            SocketAddress address, SocketLoops transport, @Nullable ServerTls tls, PlainHttp http)
+            SocketAddress address,
+            SocketLoops transport,
+            @Nullable ServerTls tls,
+            NonGrpcHandlers http)
             throws IOException {
-        return start(address, transport, tls, http, /* connections= */ null);
+        return start(address, transport, tls, http, /* connectionLimit= */ null);
     }
 
     /**
      * Starts listening.
      *
      * @param tls for encrypted connections; null for plain ones
-     * @param connections counts the connections; null for no limit
+     * @param connectionLimit counts the connections; null for no limit
      * @throws IOException if the address cannot be bound
      */
     public static HttpListener start(
             SocketAddress address,
             SocketLoops transport,
             @Nullable ServerTls tls,
-            PlainHttp http,
-            @Nullable ConnectionLimit connections)
+            NonGrpcHandlers http,
+            @Nullable ConnectionLimit connectionLimit)
             throws IOException {
-        return routed(
+        return startWithRouter(
                 transport.bind(address),
                 tls,
                 Router.to(new Destination(/* methods= */ null, http)),
-                connections);
+                connectionLimit);
     }
 
     /**
      * Starts accepting on a bound socket. The router chooses the handler for each connection, such
      * as that of a keyspace.
      */
-    public static HttpListener routed(
+    public static HttpListener startWithRouter(
             ListeningSocket socket,
             @Nullable ServerTls tls,
             Router router,
-            @Nullable ConnectionLimit connections) {
-        if (connections != null) {
-            connections.count(socket.channel());
+            @Nullable ConnectionLimit connectionLimit) {
+        if (connectionLimit != null) {
+            connectionLimit.applyTo(socket.channel());
         }
         HttpListener listener = new HttpListener(socket.channel());
-        socket.accept(connection -> {
+        socket.startAccepting(connection -> {
             listener.accepted.add(connection);
             RoutingHandler.begin(
                     connection, tls, router, chosen -> serve(connection.pipeline(), chosen.http()));
@@ -100,7 +103,7 @@ public final class HttpListener implements AutoCloseable {
         channel.close().awaitUninterruptibly();
     }
 
-    private static void serve(ChannelPipeline pipeline, @Nullable PlainHttp http) {
+    private static void serve(ChannelPipeline pipeline, @Nullable NonGrpcHandlers http) {
         SslHandler tls = pipeline.get(SslHandler.class);
         if (http == null) {
             var _ = pipeline.close();

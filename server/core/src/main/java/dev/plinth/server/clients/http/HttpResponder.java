@@ -25,9 +25,9 @@ public interface HttpResponder {
      * Announces the size of the next JSON document of a stream, so that its parts can be sent as
      * one chunk or frame.
      *
-     * @param isLine whether the last of its bytes is a line break
+     * @param endsWithLineBreak whether the last of its bytes is a line break
      */
-    default void announce(long documentBytes, boolean isLine) {}
+    default void announceDocument(long documentBytes, boolean endsWithLineBreak) {}
 
     /**
      * Sends a document, or a part of one.
@@ -37,7 +37,7 @@ public interface HttpResponder {
     void chunk(byte[] bytes, boolean endsDocument);
 
     /** Closes the connection, because a response has started but cannot be completed. */
-    void cutOff();
+    void abort();
 
     /** Ends a response that {@link #begin} has started. */
     void finish();
@@ -46,9 +46,9 @@ public interface HttpResponder {
     boolean isWritable();
 
     /**
-     * Makes {@link #isWritable} false from now on whenever more than a little of this response is
-     * unsent. The default does nothing, which suits a connection whose own limit counts that
-     * memory. HTTP/2 streams override it.
+     * Lowers the limit for this response's unsent data, so that {@link #isWritable} turns false
+     * sooner. HTTP/2 streams override this. The default does nothing, which suits a connection
+     * whose own limit already counts that data.
      */
     default void keepQueueShort() {}
 
@@ -56,7 +56,7 @@ public interface HttpResponder {
      * Resumes reading the request. Call this when its {@link Exchange} accepts more of the body
      * again.
      */
-    void readOn();
+    void resumeReading();
 
     /**
      * Returns a counter of the received bytes of all requests on the connection; null if the

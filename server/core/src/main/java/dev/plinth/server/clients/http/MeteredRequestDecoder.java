@@ -11,8 +11,8 @@ import io.netty.util.AsciiString;
 import java.util.List;
 
 /**
- * Decodes HTTP/1.1 requests, and estimates the memory of their headers. That can be forty times
- * their size on the wire. Belongs to the event loop.
+ * Decodes HTTP/1.1 requests, and estimates the memory of their headers. Decoded headers can take
+ * forty times their size on the wire. Belongs to the event loop.
  */
 final class MeteredRequestDecoder extends HttpRequestDecoder {
     /** The estimated memory of one header's objects, without its text. */
@@ -25,8 +25,8 @@ final class MeteredRequestDecoder extends HttpRequestDecoder {
     private long headBytes;
 
     /**
-     * The highest value of {@link #headBytes} so far. It keeps counting, because the decoder's
-     * buffers never shrink, and a call may keep its headers.
+     * The highest value of {@link #headBytes} so far. This memory stays counted, because the
+     * decoder's buffers never shrink, and a call may keep its headers.
      */
     private long largestHeadBytes;
 
@@ -35,7 +35,7 @@ final class MeteredRequestDecoder extends HttpRequestDecoder {
     }
 
     /** The memory of a decoded message, without its text. */
-    static long weigh(Object message) {
+    static long overheadBytes(Object message) {
         int fields = message instanceof HttpRequest request ? request.headers().size() : 0;
         if (message instanceof LastHttpContent last) {
             fields += last.trailingHeaders().size();

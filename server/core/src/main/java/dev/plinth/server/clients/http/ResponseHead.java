@@ -33,8 +33,7 @@ final class ResponseHead {
         return Unpooled.wrappedBuffer(text.getBytes(ISO_8859_1));
     }
 
-    /** Adds the headers that depend on nothing but the content and the time. */
-    static void complete(HttpHeaders headers, String contentType) {
+    static void addContentTypeAndDate(HttpHeaders headers, String contentType) {
         if (!contentType.isEmpty()) {
             headers.set("Content-Type", contentType);
         }

@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.http;
 
-import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.NonGrpcHandlers;
 import dev.plinth.server.http2.ConnectionMeter;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -28,14 +28,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A JSON gateway call over a web socket, for browsers, which have no other way to send a stream of
- * requests. Each message is a document of the request, each document of the response is a text
- * message, and the connection is closed at the end of the call. A message is one frame, unless its
- * size is unknown because it is still being read from the store.
+ * requests. Each incoming message is one JSON document of the request. Each document of the
+ * response goes out as a text message. That message is one frame, unless its size is unknown
+ * because it is still being read from the store. The connection is closed at the end of the call.
  *
- * <p>It reads one frame at a time. All state belongs to the event loop.
+ * <p>This class reads one frame at a time, and passes it to the {@link Exchange}, which serves the
+ * call. All state belongs to the event loop.
  */
 final class WebSocketConnection extends ChannelInboundHandlerAdapter
-        implements HttpResponder, PlainHttp.Connection {
+        implements HttpResponder, NonGrpcHandlers.Connection {
     /** The first byte of a text message's only frame. */
     private static final int WHOLE_TEXT = 0x81;
 
@@ -49,8 +50,8 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     private static final int USUAL_BUFFER_BYTES = 64 << 10;
 
     /** Collects each frame as a whole. */
-    private static final class Frames extends WebSocket13FrameDecoder {
-        Frames(int bytesMax) {
+    private static final class FrameDecoder extends WebSocket13FrameDecoder {
+        FrameDecoder(int bytesMax) {
             super(/* expectMaskedFrames= */ true, /* allowExtensions= */ false, bytesMax);
         }
 
@@ -59,7 +60,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
          * counts, not the content, because a single byte of the next frame keeps the whole buffer
          * of the previous frame in memory.
          */
-        int longBufferBytes() {
+        int largeBufferBytes() {
             int bytes = internalBuffer().capacity();
             return bytes > USUAL_BUFFER_BYTES ? bytes : 0;
         }
@@ -68,14 +69,14 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
          * The capacity of the decoder's buffer if it has the usual size; otherwise 0. It counts
          * toward the connection's memory, and not the call's.
          */
-        int shortBufferBytes() {
-            return internalBuffer().capacity() - longBufferBytes();
+        int usualBufferBytes() {
+            return internalBuffer().capacity() - largeBufferBytes();
         }
     }
 
     private final HttpConnection.Dispatcher dispatcher;
     private final HttpRequest request;
-    private final Frames frames;
+    private final FrameDecoder frameDecoder;
 
     private @Nullable ChannelHandlerContext context;
     private @Nullable Exchange exchange;
@@ -99,17 +100,17 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
      * The content of the latest ping that is not answered yet, because it arrived while a frame was
      * being sent.
      */
-    private byte @Nullable [] owedPong;
+    private byte @Nullable [] pendingPong;
 
     /** The last read has ended, and the next one has not been requested. */
-    private boolean isReadOwed;
+    private boolean needsRead;
 
     /** The size of the decoder's buffer that was last reported to the exchange. */
     private int reportedBytes;
 
     private WebSocketConnection(
             HttpConnection.Dispatcher dispatcher, HttpRequest request, int messageBytesMax) {
-        this.frames = new Frames(messageBytesMax);
+        this.frameDecoder = new FrameDecoder(messageBytesMax);
         this.dispatcher = dispatcher;
         this.request = request;
     }
@@ -117,31 +118,32 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     /**
      * Accepts a valid handshake, and replaces the handlers that have read it.
      *
-     * @param before the context of the HTTP handler that has read the handshake
+     * @param httpContext the context of the HTTP handler that has read the handshake
      * @param messageBytesMax maximum frame size
      */
     static void open(
-            ChannelHandlerContext before,
+            ChannelHandlerContext httpContext,
             HttpConnection.Dispatcher dispatcher,
             HttpRequest request,
             int messageBytesMax) {
         WebSocketConnection connection =
                 new WebSocketConnection(
                         dispatcher, WebSocketHandshake.asCall(request), messageBytesMax);
-        before.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
-        before.writeAndFlush(WebSocketHandshake.response(request))
+        httpContext.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
+        httpContext
+                .writeAndFlush(WebSocketHandshake.response(request))
                 .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
-        ChannelPipeline pipeline = before.pipeline();
+        ChannelPipeline pipeline = httpContext.pipeline();
         // HeaderDeadline would mistake the first frame for the start of a request.
         var _ = pipeline.remove(HeaderDeadline.class);
         String decoder = pipeline.context(HttpRequestDecoder.class).name();
         pipeline.addBefore(
                 decoder, /* name= */ null, new WebSocket13FrameEncoder(/* maskPayload= */ false));
-        pipeline.replace(before.handler(), /* newName= */ null, connection);
-        ConnectionMeter.include(before.channel(), connection.frames::shortBufferBytes);
+        pipeline.replace(httpContext.handler(), /* newName= */ null, connection);
+        ConnectionMeter.include(httpContext.channel(), connection.frameDecoder::usualBufferBytes);
         connection.begin();
         // The decoder is replaced last, because it may pass on frames that have arrived already.
-        pipeline.replace(decoder, /* newName= */ null, connection.frames);
+        pipeline.replace(decoder, /* newName= */ null, connection.frameDecoder);
         connection.context().read();
     }
 
@@ -153,13 +155,13 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     @Override
     public void closeAfterResponse() {
         // Most of these calls are streams, which have no last response.
-        cutOff();
+        abort();
     }
 
     @Override
-    public boolean drain(boolean isLate) {
-        if (isLate) {
-            cutOff();
+    public boolean drain(boolean isGraceOver) {
+        if (isGraceOver) {
+            abort();
         }
         return isOver;
     }
@@ -183,11 +185,11 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         try {
             switch (message) {
-                case TextWebSocketFrame frame -> document(frame.content());
-                case BinaryWebSocketFrame frame -> document(frame.content());
-                case ContinuationWebSocketFrame frame -> document(frame.content());
+                case TextWebSocketFrame frame -> onFrameContent(frame.content());
+                case BinaryWebSocketFrame frame -> onFrameContent(frame.content());
+                case ContinuationWebSocketFrame frame -> onFrameContent(frame.content());
                 case PingWebSocketFrame frame -> {
-                    owedPong = ByteBufUtil.getBytes(frame.content());
+                    pendingPong = ByteBufUtil.getBytes(frame.content());
                     sendPong();
                 }
                 case CloseWebSocketFrame frame -> closedByClient(frame);
@@ -199,16 +201,16 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     }
 
     private void sendPong() {
-        byte[] content = owedPong;
+        byte[] content = pendingPong;
         if (content != null && !isWithinFrame) {
-            owedPong = null;
+            pendingPong = null;
             send(new PongWebSocketFrame(Unpooled.wrappedBuffer(content)));
         }
     }
 
     private void closedByClient(CloseWebSocketFrame frame) {
         if (isWithinFrame) {
-            cutOff();
+            abort();
             return;
         }
         if (!isOver) {
@@ -225,7 +227,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Passes the content of a frame to the exchange. */
-    private void document(ByteBuf bytes) {
+    private void onFrameContent(ByteBuf bytes) {
         Exchange current = exchange;
         if (current == null || isOver) {
             return;
@@ -243,14 +245,14 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
-        reportBuffer(frames.longBufferBytes());
-        closeIfLongFrameRemains();
-        isReadOwed = true;
+        reportBuffer(frameDecoder.largeBufferBytes());
+        closeIfLargeFrameRemains();
+        needsRead = true;
         readMore(ctx);
     }
 
     /**
-     * Tells the exchange the size of the decoder's long buffer if that has changed, so that it can
+     * Tells the exchange the size of the decoder's large buffer if that has changed, so that it can
      * charge the buffer to its call.
      */
     private void reportBuffer(int bufferBytes) {
@@ -262,20 +264,23 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     }
 
     /**
-     * Closes the connection if the call is over and a long frame is still buffered. No call is
+     * Closes the connection if the call is over and a large frame is still buffered. No call is
      * charged for that buffer any more, and a client that does not read could keep it for ever.
      */
-    private void closeIfLongFrameRemains() {
-        if (isOver && frames.longBufferBytes() > 0) {
-            cutOff();
+    private void closeIfLargeFrameRemains() {
+        if (isOver && frameDecoder.largeBufferBytes() > 0) {
+            abort();
         }
     }
 
-    /** Stops reading while the client does not read its responses, including pongs. */
+    /**
+     * Asks for the next read, unless the exchange is full or the client is not reading its
+     * responses, including pongs.
+     */
     private void readMore(ChannelHandlerContext ctx) {
         Exchange current = exchange;
-        if (isReadOwed && ctx.channel().isWritable() && (current == null || current.hasRoom())) {
-            isReadOwed = false;
+        if (needsRead && ctx.channel().isWritable() && (current == null || current.hasRoom())) {
+            needsRead = false;
             ctx.read();
         }
     }
@@ -286,7 +291,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     }
 
     @Override
-    public void readOn() {
+    public void resumeReading() {
         HttpConnection.onLoop(context(), () -> readMore(context()));
     }
 
@@ -332,7 +337,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
      * as that frame's content.
      */
     @Override
-    public void announce(long documentBytes, boolean isLine) {
+    public void announceDocument(long documentBytes, boolean isLine) {
         // The line break at the end is not sent.
         long length = isLine ? documentBytes - 1 : documentBytes;
         HttpConnection.onLoop(
@@ -355,7 +360,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
                 });
     }
 
-    /** Sends a document as a message, without the line break at its end. */
+    /** Sends the next part of a document. The line break at the document's end is left out. */
     @Override
     public void chunk(byte[] bytes, boolean endsDocument) {
         HttpConnection.onLoop(
@@ -384,7 +389,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     }
 
     @Override
-    public void cutOff() {
+    public void abort() {
         isOver = true;
         var _ = context().close();
     }
@@ -400,7 +405,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
                         context()
                                 .writeAndFlush(Unpooled.EMPTY_BUFFER)
                                 .addListener(ChannelFutureListener.CLOSE);
-                        closeIfLongFrameRemains();
+                        closeIfLargeFrameRemains();
                     }
                 });
     }

@@ -30,7 +30,7 @@ final class WebSocketHandshake {
 
     private WebSocketHandshake() {}
 
-    static boolean isWanted(HttpRequest request) {
+    static boolean isUpgradeRequest(HttpRequest request) {
         HttpHeaders headers = request.headers();
         return headers.containsValue(
                         HttpHeaderNames.CONNECTION,
@@ -64,7 +64,8 @@ final class WebSocketHandshake {
                         .set("Connection", "Upgrade")
                         .set(
                                 "Sec-WebSocket-Accept",
-                                proof(request.headers().get(HttpHeaderNames.SEC_WEBSOCKET_KEY)));
+                                acceptValue(
+                                        request.headers().get(HttpHeaderNames.SEC_WEBSOCKET_KEY)));
         if (protocols(request).startsWith(TOKEN_PROTOCOL)) {
             headers.set("Sec-WebSocket-Protocol", TOKEN_PROTOCOL);
         }
@@ -73,7 +74,7 @@ final class WebSocketHandshake {
     }
 
     /** The value of {@code Sec-WebSocket-Accept} for the client's key. */
-    private static String proof(String key) {
+    private static String acceptValue(String key) {
         byte[] text =
                 (key + WebSocketServerHandshaker13.WEBSOCKET_13_ACCEPT_GUID).getBytes(ISO_8859_1);
         try {

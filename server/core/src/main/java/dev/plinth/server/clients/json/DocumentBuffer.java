@@ -14,38 +14,43 @@ import java.util.List;
  */
 final class DocumentBuffer {
     private static final int PART_BYTES = JsonSplitter.SMALL_BYTES;
-    private static final int FIRST_BYTES = 128;
+    private static final int INITIAL_CAPACITY = 128;
 
     private final List<ByteBuf> fullParts = new ArrayList<>();
-    private byte[] latest = new byte[FIRST_BYTES];
-    private int latestBytes;
+    private byte[] currentPart = new byte[INITIAL_CAPACITY];
+    private int currentPartSize;
 
     int size() {
-        return fullParts.size() * PART_BYTES + latestBytes;
+        return fullParts.size() * PART_BYTES + currentPartSize;
     }
 
     void add(byte value) {
         makeRoom(1);
-        latest[latestBytes++] = value;
+        currentPart[currentPartSize++] = value;
     }
 
     void add(byte[] bytes, int from, int to) {
         for (int at = from; at < to; ) {
             makeRoom(to - at);
-            int count = Math.min(to - at, latest.length - latestBytes);
-            System.arraycopy(bytes, at, latest, latestBytes, count);
-            latestBytes += count;
+            int count = Math.min(to - at, currentPart.length - currentPartSize);
+            System.arraycopy(bytes, at, currentPart, currentPartSize, count);
+            currentPartSize += count;
             at += count;
         }
     }
 
-    /** Makes room in {@code latest} for at least one byte, but not always for all wanted bytes. */
+    /**
+     * Makes room in {@code currentPart} for at least one byte, but not always for all wanted bytes.
+     */
     private void makeRoom(int wanted) {
-        if (latestBytes == PART_BYTES) {
-            fullParts.add(ByteBufAllocator.DEFAULT.ioBuffer(PART_BYTES).writeBytes(latest));
-            latestBytes = 0;
-        } else if (latest.length < PART_BYTES && latest.length - latestBytes < wanted) {
-            latest = Arrays.copyOf(latest, Math.min(2 * latest.length + wanted, PART_BYTES));
+        if (currentPartSize == PART_BYTES) {
+            fullParts.add(ByteBufAllocator.DEFAULT.ioBuffer(PART_BYTES).writeBytes(currentPart));
+            currentPartSize = 0;
+        } else if (currentPart.length < PART_BYTES
+                && currentPart.length - currentPartSize < wanted) {
+            currentPart =
+                    Arrays.copyOf(
+                            currentPart, Math.min(2 * currentPart.length + wanted, PART_BYTES));
         }
     }
 
@@ -57,7 +62,7 @@ final class DocumentBuffer {
             part.readBytes(all, at, PART_BYTES);
             at += PART_BYTES;
         }
-        System.arraycopy(latest, 0, all, at, latestBytes);
+        System.arraycopy(currentPart, 0, all, at, currentPartSize);
         clear();
         return all;
     }
@@ -69,6 +74,6 @@ final class DocumentBuffer {
     void clear() {
         fullParts.forEach(ByteBuf::release);
         fullParts.clear();
-        latestBytes = 0;
+        currentPartSize = 0;
     }
 }

@@ -15,12 +15,12 @@ import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts a JSON request of the gateway to a protobuf message, straight from its bytes, if it has
- * one of the forms that clients usually write. Protobuf's library builds a tree of strings first,
- * which takes several times the time and the memory.
+ * Converts a JSON request of the gateway to a protobuf message, straight from its bytes. It handles
+ * only the forms that clients usually write. The fallback is protobuf's JSON library, which builds
+ * a tree of strings first, and needs several times as much time and memory.
  *
  * <p>This reader reports no errors. It gives up on invalid documents and on rare forms such as
- * {@code 1e3}. So the library alone decides what is valid, and words the messages.
+ * {@code 1e3}. So the library alone decides what is valid, and produces the error messages.
  */
 final class FastRequestReader {
     /**
@@ -38,10 +38,10 @@ final class FastRequestReader {
     private static final int INTEGER_CHARS_MAX = 20;
 
     /** Thrown to give up on a document. It has no stack trace, because nobody sees it. */
-    private static final class UnusualException extends Exception {
+    private static final class GiveUpException extends Exception {
         private static final long serialVersionUID = 1;
 
-        UnusualException() {
+        GiveUpException() {
             super(null, null, /* enableSuppression= */ false, /* writableStackTrace= */ false);
         }
     }
@@ -65,109 +65,113 @@ final class FastRequestReader {
      */
     static @Nullable Message read(byte[] document, Message prototype) {
         try {
-            return new FastRequestReader(document).message(prototype.newBuilderForType());
-        } catch (UnusualException | IllegalArgumentException _) {
+            return new FastRequestReader(document).readMessage(prototype.newBuilderForType());
+        } catch (GiveUpException | IllegalArgumentException _) {
             // Numbers that are out of range and invalid base64 cause an IllegalArgumentException.
             return null;
         }
     }
 
-    private Message message(Message.Builder builder) throws UnusualException {
+    private Message readMessage(Message.Builder builder) throws GiveUpException {
         // Has one bit for each field index, to detect a field that appears twice.
         long seen = 0;
         open('{');
-        while (hasMore()) {
-            FieldDescriptor field = JsonDuplicates.field(builder.getDescriptorForType(), text());
-            require(tryConsume(':'));
+        while (nextItem()) {
+            FieldDescriptor field =
+                    StrictJsonCheck.findField(builder.getDescriptorForType(), readString());
+            giveUpUnless(tryConsume(':'));
             if (field == null) {
                 skipValue();
                 continue;
             }
             long bit = 1L << field.getIndex();
-            require(field.getIndex() < Long.SIZE && (seen & bit) == 0);
+            giveUpUnless(field.getIndex() < Long.SIZE && (seen & bit) == 0);
             seen |= bit;
             if (peek() == 'n') {
                 // The value null leaves the field unset.
                 skipLiteral();
             } else {
-                set(builder, field);
+                readField(builder, field);
             }
         }
         return builder.build();
     }
 
-    private void set(Message.Builder builder, FieldDescriptor field) throws UnusualException {
+    private void readField(Message.Builder builder, FieldDescriptor field) throws GiveUpException {
         if (field.isRepeated()) {
             open('[');
-            while (hasMore()) {
-                builder.addRepeatedField(field, value(builder, field));
+            while (nextItem()) {
+                builder.addRepeatedField(field, readValue(builder, field));
             }
         } else {
             OneofDescriptor choice = field.getContainingOneof();
-            require(choice == null || !builder.hasOneof(choice));
-            builder.setField(field, value(builder, field));
+            giveUpUnless(choice == null || !builder.hasOneof(choice));
+            builder.setField(field, readValue(builder, field));
         }
     }
 
-    private Object value(Message.Builder owner, FieldDescriptor field) throws UnusualException {
+    private Object readValue(Message.Builder owner, FieldDescriptor field) throws GiveUpException {
         return switch (field.getType()) {
-            case MESSAGE -> message(owner.newBuilderForField(field));
-            case BYTES -> bytes();
-            case STRING -> text();
-            case BOOL -> bool();
-            case INT64 -> Long.parseLong(integer());
-            case UINT64 -> Long.parseUnsignedLong(integer());
-            case ENUM -> constant(field);
-            default -> throw new UnusualException();
+            case MESSAGE -> readMessage(owner.newBuilderForField(field));
+            case BYTES -> readBytes();
+            case STRING -> readString();
+            case BOOL -> readBool();
+            case INT64 -> Long.parseLong(readInteger());
+            case UINT64 -> Long.parseUnsignedLong(readInteger());
+            case ENUM -> readEnum(field);
+            default -> throw new GiveUpException();
         };
     }
 
-    private boolean bool() throws UnusualException {
+    private boolean readBool() throws GiveUpException {
         byte first = peek();
-        require(first == 't' || first == 'f');
+        giveUpUnless(first == 't' || first == 'f');
         skipLiteral();
         return first == 't';
     }
 
-    private EnumValueDescriptor constant(FieldDescriptor field) throws UnusualException {
+    private EnumValueDescriptor readEnum(FieldDescriptor field) throws GiveUpException {
         EnumValueDescriptor constant =
                 peek() == '"'
-                        ? field.getEnumType().findValueByName(text())
-                        : field.getEnumType().findValueByNumber(Integer.parseInt(integer()));
+                        ? field.getEnumType().findValueByName(readString())
+                        : field.getEnumType().findValueByNumber(Integer.parseInt(readInteger()));
         if (constant == null) {
-            throw new UnusualException();
+            throw new GiveUpException();
         }
         return constant;
     }
 
     /** Consumes a whole number, which may be in quotes, and returns its sign and digits. */
-    private String integer() throws UnusualException {
+    private String readInteger() throws GiveUpException {
         boolean isQuoted = tryConsume('"');
         int from = at;
-        int digits = json[at] == '-' ? at + 1 : at;
-        at = digits;
+        int firstDigitAt = json[at] == '-' ? at + 1 : at;
+        at = firstDigitAt;
         while (json[at] >= '0' && json[at] <= '9') {
             at++;
         }
         int length = at - from;
         // Give up on a number without digits, a very long one, and one with a leading zero.
-        require(at > digits && length <= INTEGER_CHARS_MAX && (json[digits] != '0' || length == 1));
+        giveUpUnless(
+                at > firstDigitAt
+                        && length <= INTEGER_CHARS_MAX
+                        && (json[firstDigitAt] != '0' || length == 1));
         // The number must end here, without a fraction or an exponent.
-        require(
+        giveUpUnless(
                 isQuoted
                         ? json[at++] == '"'
                         : json[at] <= ' ' || json[at] == ',' || isAtClosingBracket());
         return new String(json, from, length, ISO_8859_1);
     }
 
-    private String text() throws UnusualException {
-        int from = skipString();
-        require(!hasEscapes);
+    private String readString() throws GiveUpException {
+        int from = skipStringAndGetStart();
+        giveUpUnless(!hasEscapes);
         return new String(json, from, at - 1 - from, UTF_8);
     }
 
-    private ByteString bytes() throws UnusualException {
-        int from = skipString();
+    private ByteString readBytes() throws GiveUpException {
+        int from = skipStringAndGetStart();
         ByteBuffer base64 =
                 hasEscapes ? unescaped(from, at - 1) : ByteBuffer.wrap(json, from, at - 1 - from);
         ByteBuffer decoded;
@@ -185,33 +189,33 @@ final class FastRequestReader {
      * Returns a range of base64 text with its escape sequences resolved and its line breaks
      * removed. Some encoders escape slashes, plus signs or the padding, and some break the lines.
      */
-    private ByteBuffer unescaped(int from, int to) throws UnusualException {
+    private ByteBuffer unescaped(int from, int to) throws GiveUpException {
         ByteBuffer base64 = ByteBuffer.allocate(to - from);
         int breaks = 0;
         for (int next = from; next < to; ) {
-            int escape = JsonStringScanner.end(json, next, to);
+            int escape = JsonStringScanner.indexOfSpecial(json, next, to);
             base64.put(json, next, escape - next);
             if (escape == to) {
                 break;
             }
-            int meant = meaningOf(escape);
-            if (meant == '\n' || meant == '\r') {
+            int character = decodeEscape(escape);
+            if (character == '\n' || character == '\r') {
                 breaks++;
             } else {
-                base64.put((byte) meant);
+                base64.put((byte) character);
             }
             next = escape + 2 + (json[escape + 1] == 'u' ? HEX_DIGITS : 0);
         }
         int length = base64.flip().limit();
         boolean isPadded = length > 0 && base64.get(length - 1) == '=';
         // As in JsonLineBreaks, the line breaks count toward the length of padded text.
-        require(!isPadded || (length + breaks) % JsonLineBreaks.GROUP == 0);
+        giveUpUnless(!isPadded || (length + breaks) % JsonLineBreaks.BASE64_GROUP_CHARS == 0);
         return base64;
     }
 
     /** Returns the ASCII character of the escape sequence whose backslash is at this index. */
-    private int meaningOf(int escape) throws UnusualException {
-        int meant =
+    private int decodeEscape(int escape) throws GiveUpException {
+        int character =
                 switch (json[escape + 1]) {
                     case 'n' -> '\n';
                     case 'r' -> '\r';
@@ -219,26 +223,26 @@ final class FastRequestReader {
                     case 'u' ->
                             HexFormat.fromHexDigits(
                                     new String(json, escape + 2, HEX_DIGITS, ISO_8859_1));
-                    default -> throw new UnusualException();
+                    default -> throw new GiveUpException();
                 };
-        require(meant <= Byte.MAX_VALUE);
-        return meant;
+        giveUpUnless(character <= Byte.MAX_VALUE);
+        return character;
     }
 
-    private void skipValue() throws UnusualException {
+    private void skipValue() throws GiveUpException {
         switch (peek()) {
-            case '"' -> skipString();
+            case '"' -> skipStringAndGetStart();
             case 't', 'f', 'n' -> skipLiteral();
             case '{', '[' -> {
                 open((char) json[at]);
-                while (hasMore()) {
+                while (nextItem()) {
                     skipValue();
                     if (tryConsume(':')) {
                         skipValue();
                     }
                 }
             }
-            default -> integer();
+            default -> readInteger();
         }
     }
 
@@ -248,28 +252,28 @@ final class FastRequestReader {
     }
 
     /** Moves past a string, and returns the index after its opening quote. */
-    private int skipString() throws UnusualException {
-        require(tryConsume('"'));
+    private int skipStringAndGetStart() throws GiveUpException {
+        giveUpUnless(tryConsume('"'));
         int from = at;
-        at = JsonStringScanner.end(json, at, json.length);
+        at = JsonStringScanner.indexOfSpecial(json, at, json.length);
         hasEscapes = json[at] == '\\';
         while (json[at] == '\\') {
-            at = JsonStringScanner.end(json, at + 2, json.length);
+            at = JsonStringScanner.indexOfSpecial(json, at + 2, json.length);
         }
         at++;
         return from;
     }
 
-    private void open(char bracket) throws UnusualException {
+    private void open(char bracket) throws GiveUpException {
         depth++;
-        require(tryConsume(bracket) && depth <= DEPTH_MAX);
+        giveUpUnless(tryConsume(bracket) && depth <= DEPTH_MAX);
     }
 
     /**
      * Moves to the next member or element and returns true, or moves past the closing bracket and
      * returns false.
      */
-    private boolean hasMore() {
+    private boolean nextItem() {
         if (tryConsume(',') || !isAtClosingBracket()) {
             return true;
         }
@@ -302,9 +306,9 @@ final class FastRequestReader {
         return json[at];
     }
 
-    private static void require(boolean isUsual) throws UnusualException {
+    private static void giveUpUnless(boolean isUsual) throws GiveUpException {
         if (!isUsual) {
-            throw new UnusualException();
+            throw new GiveUpException();
         }
     }
 }

@@ -18,8 +18,11 @@ final class JsonLineBreaks {
     /** Matches the JSON escape sequences for a carriage return and a line feed. */
     private static final Pattern BREAK = Pattern.compile("\\\\(?:[rn]|u000[aAdD])");
 
-    /** Padded base64 consists of groups of this size. Go includes the line breaks in the count. */
-    static final int GROUP = 4;
+    /**
+     * The length of padded base64 text must be a multiple of this. Go counts line breaks as part of
+     * that length.
+     */
+    static final int BASE64_GROUP_CHARS = 4;
 
     private JsonLineBreaks() {}
 
@@ -28,7 +31,7 @@ final class JsonLineBreaks {
      *
      * @param document valid JSON
      */
-    static String removed(String document, Descriptor message) {
+    static String removeFrom(String document, Descriptor message) {
         if (document.indexOf('\\') < 0 || !BREAK.matcher(document).find()) {
             return document;
         }
@@ -42,7 +45,7 @@ final class JsonLineBreaks {
             return;
         }
         for (Map.Entry<String, JsonElement> entry : element.getAsJsonObject().entrySet()) {
-            FieldDescriptor field = JsonDuplicates.field(message, entry.getKey());
+            FieldDescriptor field = StrictJsonCheck.findField(message, entry.getKey());
             if (field != null) {
                 entry.setValue(removeFromValue(entry.getValue(), field));
             }
@@ -60,16 +63,18 @@ final class JsonLineBreaks {
         } else if (element instanceof JsonPrimitive primitive
                 && primitive.isString()
                 && field.getType() == FieldDescriptor.Type.BYTES) {
-            return new JsonPrimitive(joined(primitive.getAsString()));
+            return new JsonPrimitive(withoutLineBreaks(primitive.getAsString()));
         }
         return element;
     }
 
     /**
-     * Removes the line breaks. Text that Go rejects keeps them, so that the parser rejects it too.
+     * Removes the line breaks from base64 text. If Go would reject the text, it is returned
+     * unchanged, so that protobuf's parser rejects it too.
      */
-    private static String joined(String base64) {
-        boolean isRefusedByGo = base64.length() % GROUP != 0 && base64.indexOf('=') >= 0;
+    private static String withoutLineBreaks(String base64) {
+        boolean isRefusedByGo =
+                base64.length() % BASE64_GROUP_CHARS != 0 && base64.indexOf('=') >= 0;
         return isRefusedByGo ? base64 : base64.replace("\r", "").replace("\n", "");
     }
 }

@@ -10,16 +10,16 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.BooleanSupplier;
 
 /**
- * Parses the gateway's JSON requests. Names may be as in the schema or in lowerCamelCase, 64-bit
- * numbers may be strings or numbers, and bytes are in base64, with or without line breaks. Unknown
- * fields are ignored.
+ * Parses the gateway's JSON requests, and writes the JSON bodies of its errors. In a request, names
+ * may be as in the schema or in lowerCamelCase, 64-bit numbers may be strings or numbers, and bytes
+ * are in base64, with or without line breaks. Unknown fields are ignored.
  */
 public final class JsonMapping {
     private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
 
     private JsonMapping() {}
 
-    /** Parses a document that a {@link JsonSplitter} has passed on. */
+    /** Parses one JSON document, which a {@link JsonSplitter} has cut out of a request body. */
     public static Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
         return parse(document, prototype, () -> false);
     }
@@ -33,20 +33,21 @@ public final class JsonMapping {
      */
     public static Message parse(byte[] document, Message prototype, BooleanSupplier isLenient)
             throws JsonSyntaxException {
-        // Plinth's own methods take the whole document as one StringValue.
-        boolean isOwnMethod = prototype instanceof StringValue;
-        Message usual = isOwnMethod ? null : FastRequestReader.read(document, prototype);
-        if (usual != null) {
-            return usual;
+        // The RPC methods that Plinth adds to etcd's API take the whole document as one
+        // StringValue.
+        boolean isPlinthMethod = prototype instanceof StringValue;
+        Message fastResult = isPlinthMethod ? null : FastRequestReader.read(document, prototype);
+        if (fastResult != null) {
+            return fastResult;
         }
         String text = new String(document, StandardCharsets.UTF_8);
         try {
-            return parse(text, prototype);
+            return parseWithProtobuf(text, prototype);
         } catch (JsonSyntaxException e) {
             if (!isLenient.getAsBoolean()) {
                 throw e;
             }
-            return parse(
+            return parseWithProtobuf(
                     LenientRequests.rewritten(text, prototype.getDescriptorForType()), prototype);
         }
     }
@@ -55,16 +56,17 @@ public final class JsonMapping {
      * Parses text that need not have passed a {@link JsonSplitter}. It uses protobuf's parser,
      * which is much slower than {@link FastRequestReader}.
      */
-    public static Message parse(String document, Message prototype) throws JsonSyntaxException {
+    public static Message parseWithProtobuf(String document, Message prototype)
+            throws JsonSyntaxException {
         if (prototype instanceof StringValue) {
             // Plinth's own methods take the document itself.
             return StringValue.of(document);
         }
-        JsonDuplicates.check(document, prototype.getDescriptorForType());
+        StrictJsonCheck.check(document, prototype.getDescriptorForType());
         Message.Builder builder = prototype.newBuilderForType();
         try {
             PARSER.merge(
-                    JsonLineBreaks.removed(document, prototype.getDescriptorForType()), builder);
+                    JsonLineBreaks.removeFrom(document, prototype.getDescriptorForType()), builder);
         } catch (InvalidProtocolBufferException e) {
             throw new JsonSyntaxException(String.valueOf(e.getMessage()));
         }

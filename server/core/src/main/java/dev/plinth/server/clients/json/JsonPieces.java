@@ -20,17 +20,17 @@ final class JsonPieces {
 
     private static final Base64.Encoder BASE64 = Base64.getEncoder();
 
-    private final Consumer<byte[]> pieces;
+    private final Consumer<byte[]> consumer;
     private byte[] piece;
-    private byte[] encoded = new byte[0];
+    private byte[] base64Buffer = new byte[0];
     private int length;
 
     /**
-     * @param pieces receives the arrays and may keep them
+     * @param consumer receives the arrays and may keep them
      * @param expectedBytes initial capacity, for a response that may be short
      */
-    JsonPieces(Consumer<byte[]> pieces, int expectedBytes) {
-        this.pieces = pieces;
+    JsonPieces(Consumer<byte[]> consumer, int expectedBytes) {
+        this.consumer = consumer;
         this.piece = new byte[Math.clamp(expectedBytes, 64, PIECE_BYTES)];
     }
 
@@ -70,16 +70,16 @@ final class JsonPieces {
             int from = offset + at;
             // Base64 turns each group of up to three bytes into four characters.
             int size = (part + 2) / 3 * 4;
-            if (encoded.length < size) {
-                encoded = new byte[size];
+            if (base64Buffer.length < size) {
+                base64Buffer = new byte[size];
             }
             int written =
                     BASE64.encode(
                             part == bytes.length
                                     ? bytes
                                     : Arrays.copyOfRange(bytes, from, from + part),
-                            encoded);
-            put(encoded, written);
+                            base64Buffer);
+            put(base64Buffer, written);
         }
     }
 
@@ -98,7 +98,7 @@ final class JsonPieces {
             int used = length;
             piece = new byte[full.length];
             length = 0;
-            pieces.accept(used == full.length ? full : Arrays.copyOf(full, used));
+            consumer.accept(used == full.length ? full : Arrays.copyOf(full, used));
         }
     }
 }

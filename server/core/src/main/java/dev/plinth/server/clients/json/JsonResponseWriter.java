@@ -28,7 +28,10 @@ import java.util.Locale;
 final class JsonResponseWriter extends OutputStream {
     private static final int DEPTH_MAX = 100;
 
-    /** How many bytes to add at a time to an incomplete field from an earlier part. */
+    /**
+     * While {@link #held} has an incomplete field, new input is appended to it in steps of this
+     * size.
+     */
     private static final int HELD_STEP_BYTES = 64;
 
     /** Base64 encodes this many bytes together. */
@@ -37,14 +40,14 @@ final class JsonResponseWriter extends OutputStream {
     private static final byte[] TRUE = "true".getBytes(UTF_8);
     private static final byte[] FALSE = "false".getBytes(UTF_8);
 
-    private final JsonShape.Shapes shapes;
+    private final JsonShape.Cache shapes;
     private final JsonPieces out;
 
     /** The messages that have started but not ended, innermost first. */
-    private final ArrayDeque<Open> messages = new ArrayDeque<>();
+    private final ArrayDeque<OpenMessage> openMessages = new ArrayDeque<>();
 
     /** Remaining bytes of the {@code bytes} field that is being written; 0 if there is none. */
-    private int valueBytesLeft;
+    private int bytesFieldRemaining;
 
     /**
      * Input that cannot be converted yet: the start of an incomplete field, or one or two bytes of
@@ -55,7 +58,8 @@ final class JsonResponseWriter extends OutputStream {
     private int heldBytes;
 
     /** A message whose fields are being written. */
-    private static final class Open {
+    private static final class OpenMessage {
+        /** The fields of the message's type. */
         final JsonShape shape;
 
         /** Remaining bytes of the message, without the field that is being written. */
@@ -68,17 +72,17 @@ final class JsonResponseWriter extends OutputStream {
          */
         int arrayFieldNumber;
 
-        Open(JsonShape shape, long bytesLeft) {
+        OpenMessage(JsonShape shape, long bytesLeft) {
             this.shape = shape;
             this.bytesLeft = bytesLeft;
         }
     }
 
-    JsonResponseWriter(JsonShape.Shapes shapes, Descriptor message, JsonPieces out) {
+    JsonResponseWriter(JsonShape.Cache shapes, Descriptor message, JsonPieces out) {
         this.shapes = shapes;
         this.out = out;
         // The size of the outermost message is unknown, so only end() ends it.
-        messages.push(new Open(shapes.of(message), /* bytesLeft= */ Long.MAX_VALUE));
+        openMessages.push(new OpenMessage(shapes.of(message), /* bytesLeft= */ Long.MAX_VALUE));
         out.put('{');
     }
 
@@ -94,18 +98,18 @@ final class JsonResponseWriter extends OutputStream {
         while (heldBytes > 0 && at < end) {
             // Copy only small steps until the held bytes are used up. The rest is read directly
             // from the caller's array.
-            int step = valueBytesLeft > 0 ? BASE64_GROUP - heldBytes : HELD_STEP_BYTES;
+            int step = bytesFieldRemaining > 0 ? BASE64_GROUP - heldBytes : HELD_STEP_BYTES;
             int part = Math.min(step, end - at);
             hold(bytes, at, part);
             at += part;
-            int taken = take(held, 0, heldBytes);
+            int taken = convert(held, 0, heldBytes);
             if (taken > 0) { // otherwise, a long text would be moved once for each step
                 heldBytes -= taken;
                 System.arraycopy(held, taken, held, 0, heldBytes);
             }
         }
         if (at < end) {
-            at += take(bytes, at, end - at);
+            at += convert(bytes, at, end - at);
             hold(bytes, at, end - at);
         }
     }
@@ -124,81 +128,87 @@ final class JsonResponseWriter extends OutputStream {
      * @throws IOException if the message ends in the middle of a field
      */
     void end() throws IOException {
-        endMessages();
-        if (heldBytes > 0 || valueBytesLeft > 0 || messages.size() > 1) {
+        endCompleteMessages();
+        if (heldBytes > 0 || bytesFieldRemaining > 0 || openMessages.size() > 1) {
             throw new IOException(
                     String.format(
                             Locale.ROOT, "a message ends within a field, %d bytes on", heldBytes));
         }
-        end(messages.pop());
+        end(openMessages.pop());
     }
 
-    private void end(Open message) {
+    private void end(OpenMessage message) {
         endArray(message);
         out.put('}');
     }
 
     /** Ends all messages that are complete. */
-    private void endMessages() {
-        while (valueBytesLeft == 0 && messages.element().bytesLeft == 0) {
-            end(messages.pop());
+    private void endCompleteMessages() {
+        while (bytesFieldRemaining == 0 && openMessages.element().bytesLeft == 0) {
+            end(openMessages.pop());
         }
     }
 
     /**
      * Converts as much of the input as possible. Returns how many of its bytes were consumed, as
-     * {@link #takeValue}, {@link #takeFields} and {@link #beginField} do.
+     * {@link #convertBytesField}, {@link #convertFields} and {@link #beginField} do.
      */
-    private int take(byte[] bytes, int offset, int length) throws IOException {
+    private int convert(byte[] bytes, int offset, int length) throws IOException {
         int taken = 0;
         int step;
         do {
             int at = offset + taken;
             int left = length - taken;
-            step = valueBytesLeft > 0 ? takeValue(bytes, at, left) : takeFields(bytes, at, left);
+            step =
+                    bytesFieldRemaining > 0
+                            ? convertBytesField(bytes, at, left)
+                            : convertFields(bytes, at, left);
             taken += step;
         } while (step > 0);
         return taken;
     }
 
-    private int takeValue(byte[] bytes, int offset, int length) {
-        int part = Math.min(length, valueBytesLeft);
-        if (part < valueBytesLeft) {
+    private int convertBytesField(byte[] bytes, int offset, int length) {
+        int part = Math.min(length, bytesFieldRemaining);
+        if (part < bytesFieldRemaining) {
             part -= part % BASE64_GROUP;
         }
         out.putBase64(bytes, offset, part);
-        valueBytesLeft -= part;
-        if (valueBytesLeft == 0) {
+        bytesFieldRemaining -= part;
+        if (bytesFieldRemaining == 0) {
             out.put('"');
         }
         return part;
     }
 
     /** Writes all complete fields. If there are none, writes the start of an incomplete one. */
-    private int takeFields(byte[] bytes, int offset, int length) throws IOException {
-        endMessages();
-        Open message = messages.element();
-        int present = (int) Math.min(length, message.bytesLeft);
-        int whole = 0;
-        int next = fieldSize(bytes, offset, present);
+    private int convertFields(byte[] bytes, int offset, int length) throws IOException {
+        endCompleteMessages();
+        OpenMessage message = openMessages.element();
+        int availableBytes = (int) Math.min(length, message.bytesLeft);
+        int completeBytes = 0;
+        int next = fieldSize(bytes, offset, availableBytes);
         while (next > 0) {
-            whole += next;
-            next = fieldSize(bytes, offset + whole, present - whole);
+            completeBytes += next;
+            next = fieldSize(bytes, offset + completeBytes, availableBytes - completeBytes);
         }
-        if (whole == 0) {
-            return beginField(bytes, offset, present, message);
+        if (completeBytes == 0) {
+            return beginField(bytes, offset, availableBytes, message);
         }
         writeFields(
-                CodedInputStream.newInstance(bytes, offset, whole), message, messages.size() - 1);
-        message.bytesLeft -= whole;
-        return whole;
+                CodedInputStream.newInstance(bytes, offset, completeBytes),
+                message,
+                openMessages.size() - 1);
+        message.bytesLeft -= completeBytes;
+        return completeBytes;
     }
 
     /**
      * Writes the start of a nested message or a bytes field whose content has not fully arrived.
      * Returns 0 for any other field, and while the tag or the length is incomplete.
      */
-    private int beginField(byte[] bytes, int offset, int length, Open message) throws IOException {
+    private int beginField(byte[] bytes, int offset, int length, OpenMessage message)
+            throws IOException {
         int tagBytes = varintSize(bytes, offset, length);
         int sizeBytes = varintSize(bytes, offset + tagBytes, length - tagBytes);
         if (tagBytes == 0 || sizeBytes == 0) {
@@ -215,23 +225,24 @@ final class JsonResponseWriter extends OutputStream {
             return 0;
         }
         int size = in.readRawVarint32();
-        if (size > message.bytesLeft - head || messages.size() > DEPTH_MAX) {
+        if (size > message.bytesLeft - head || openMessages.size() > DEPTH_MAX) {
             throw new IOException(
                     String.format(
                             Locale.ROOT,
                             "a field of %d bytes at level %d, where %d are left",
                             size,
-                            messages.size(),
+                            openMessages.size(),
                             message.bytesLeft - head));
         }
         message.bytesLeft -= head + size;
         beginValue(message, field);
         if (field.type() == FieldDescriptor.Type.BYTES) {
             out.put('"');
-            valueBytesLeft = size;
+            bytesFieldRemaining = size;
         } else {
             out.put('{');
-            messages.push(new Open(shapes.of(field.descriptor().getMessageType()), size));
+            openMessages.push(
+                    new OpenMessage(shapes.of(field.descriptor().getMessageType()), size));
         }
         return head;
     }
@@ -283,7 +294,7 @@ final class JsonResponseWriter extends OutputStream {
         return 0;
     }
 
-    private void writeFields(CodedInputStream in, Open open, int depth) throws IOException {
+    private void writeFields(CodedInputStream in, OpenMessage open, int depth) throws IOException {
         if (depth > DEPTH_MAX) {
             throw new IOException(
                     String.format(Locale.ROOT, "a message of more than %d levels", DEPTH_MAX));
@@ -292,7 +303,7 @@ final class JsonResponseWriter extends OutputStream {
         while (tag != 0) {
             Field field = open.shape.field(WireFormat.getTagFieldNumber(tag));
             int wireType = WireFormat.getTagWireType(tag);
-            if (field == null || !field.isSentAs(wireType)) {
+            if (field == null || !field.acceptsWireType(wireType)) {
                 boolean _ = in.skipField(tag);
             } else if (field.isPacked(wireType)) {
                 int outer = in.pushLimit(in.readRawVarint32());
@@ -307,14 +318,15 @@ final class JsonResponseWriter extends OutputStream {
         }
     }
 
-    private void writeValue(CodedInputStream in, Open open, Field field, int depth)
+    private void writeValue(CodedInputStream in, OpenMessage open, Field field, int depth)
             throws IOException {
         switch (field.type()) {
             case MESSAGE -> {
                 beginValue(open, field);
                 out.put('{');
                 int size = in.readRawVarint32();
-                Open nested = new Open(shapes.of(field.descriptor().getMessageType()), size);
+                OpenMessage nested =
+                        new OpenMessage(shapes.of(field.descriptor().getMessageType()), size);
                 int outer = in.pushLimit(size);
                 writeFields(in, nested, depth + 1);
                 in.popLimit(outer);
@@ -347,7 +359,7 @@ final class JsonResponseWriter extends OutputStream {
     }
 
     /** Writes what precedes a value: a comma within an array, or else the field's name. */
-    private void beginValue(Open open, Field field) {
+    private void beginValue(OpenMessage open, Field field) {
         if (field.isRepeated() && open.arrayFieldNumber == field.number()) {
             out.put(',');
             return;
@@ -364,7 +376,7 @@ final class JsonResponseWriter extends OutputStream {
         }
     }
 
-    private void endArray(Open open) {
+    private void endArray(OpenMessage open) {
         if (open.arrayFieldNumber != 0) {
             out.put(']');
             open.arrayFieldNumber = 0;

@@ -13,24 +13,24 @@ import java.util.function.Consumer;
 /**
  * Converts the responses of a method to JSON, directly from their encoded form. Immutable.
  *
- * @param message the type of the responses
+ * @param messageType the type of the responses
  * @param isStream whether there are several responses, one per line, as {@code {"result":…}}
  * @param shapes the cached tables of each message type's fields
  */
-public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shapes shapes) {
+public record JsonResponses(Descriptor messageType, boolean isStream, JsonShape.Cache shapes) {
     private static final String STREAM_PREFIX = "{\"result\":";
     private static final String STREAM_SUFFIX = "}\n";
 
     /** How many bytes to convert before waiting again until the connection has room. */
-    private static final int PACED_BYTES = 64 << 10;
+    private static final int BYTES_BETWEEN_WAITS = 64 << 10;
 
     /**
      * Converts a short response as a whole.
      *
      * @throws IOException if the message is invalid
      */
-    public byte[] whole(byte[] encoded) throws IOException {
-        if (isDocument()) {
+    public byte[] toJson(byte[] encoded) throws IOException {
+        if (isAlreadyJson()) {
             return StringValue.parseFrom(encoded).getValueBytes().toByteArray();
         }
         List<byte[]> pieces = new ArrayList<>(1);
@@ -48,8 +48,8 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
      * Whether the response is a string that already contains JSON, as those of Plinth's own methods
      * are.
      */
-    private boolean isDocument() {
-        return message.getFullName().equals("google.protobuf.StringValue");
+    private boolean isAlreadyJson() {
+        return messageType.getFullName().equals("google.protobuf.StringValue");
     }
 
     /**
@@ -66,17 +66,17 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
     /** Writes a response from memory, part by part. */
     public void write(byte[] encoded, ResponsePacer pace, Consumer<byte[]> pieces)
             throws IOException {
-        if (isDocument()) {
-            pieces.accept(whole(encoded));
+        if (isAlreadyJson()) {
+            pieces.accept(toJson(encoded));
             return;
         }
         write(
                 encoded.length,
                 pieces,
                 json -> {
-                    for (int at = 0; at < encoded.length; at += PACED_BYTES) {
+                    for (int at = 0; at < encoded.length; at += BYTES_BETWEEN_WAITS) {
                         awaitRoom(pace);
-                        json.write(encoded, at, Math.min(encoded.length - at, PACED_BYTES));
+                        json.write(encoded, at, Math.min(encoded.length - at, BYTES_BETWEEN_WAITS));
                     }
                 });
     }
@@ -109,7 +109,7 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
         if (isStream) {
             out.putAscii(STREAM_PREFIX);
         }
-        JsonResponseWriter json = new JsonResponseWriter(shapes, message, out);
+        JsonResponseWriter json = new JsonResponseWriter(shapes, messageType, out);
         source.writeTo(json);
         json.end();
         if (isStream) {

@@ -34,7 +34,7 @@ public final class JsonShape {
         }
 
         /** Whether the field can have this wire type, packed or not. */
-        boolean isSentAs(int wireType) {
+        boolean acceptsWireType(int wireType) {
             return wireType == descriptor.getLiteType().getWireType() || isPacked(wireType);
         }
 
@@ -46,7 +46,7 @@ public final class JsonShape {
     }
 
     /** A cache with the shape of each message type that was used so far. Thread-safe. */
-    public static final class Shapes {
+    public static final class Cache {
         private final Map<Descriptor, JsonShape> known = new ConcurrentHashMap<>();
 
         /**

@@ -42,7 +42,7 @@ public final class JsonSplitter {
 
     private final int documentBytesMax;
     private final long valuesMax;
-    private final Consumer<byte[]> documents;
+    private final Consumer<byte[]> onDocument;
     private final DocumentBuffer document = new DocumentBuffer();
 
     /**
@@ -55,22 +55,22 @@ public final class JsonSplitter {
     private int values;
     private State state = State.VALUE;
     private boolean stringIsKey;
-    private int hexLeft;
+    private int hexDigitsLeft;
     private String literal = "";
     private int literalAt;
     private boolean tooLarge;
-    private boolean hasCompleted;
+    private boolean hasCompletedDocument;
 
     /** Whether a complete document is passed on only at {@link #end}; see {@link #feedFirst}. */
     private boolean keepsUntilEnd;
 
     /** Whether a complete document is waiting for {@link #end}. */
-    private boolean isKept;
+    private boolean hasKeptDocument;
 
-    public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<byte[]> documents) {
+    public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<byte[]> onDocument) {
         this.valuesMax = valuesMax;
         this.documentBytesMax = documentBytesMax;
-        this.documents = documents;
+        this.onDocument = onDocument;
     }
 
     /** Adds bytes of the body, and passes on each document that they complete. */
@@ -88,14 +88,14 @@ public final class JsonSplitter {
     }
 
     /** Whether any document has arrived as a whole. */
-    public boolean hasCompleted() {
-        return hasCompleted;
+    public boolean hasCompletedDocument() {
+        return hasCompletedDocument;
     }
 
     /** Call this at the end of the body, which must not be in the middle of a document. */
     public void end() throws JsonSyntaxException {
-        if (isKept || (state == State.NUMBER && depth == 0)) {
-            passOn();
+        if (hasKeptDocument || (state == State.NUMBER && depth == 0)) {
+            emitDocument();
         }
         if (depth > 0 || document.size() > 0) {
             throw new JsonSyntaxException("unexpected EOF");
@@ -113,7 +113,7 @@ public final class JsonSplitter {
         state = State.VALUE;
         depth = 0;
         values = 0;
-        isKept = false;
+        hasKeptDocument = false;
     }
 
     /** Whether a document exceeded the limit of its size or of its values. */
@@ -127,7 +127,7 @@ public final class JsonSplitter {
             int end = Math.min(bytes.readableBytes(), part.length);
             bytes.readBytes(part, 0, end);
             for (int at = 0; at < end; at += feedSome(part, at, end)) {
-                if (onlyFirst && hasCompleted) {
+                if (onlyFirst && hasCompletedDocument) {
                     return;
                 }
             }
@@ -141,7 +141,7 @@ public final class JsonSplitter {
     private int feedSome(byte[] part, int from, int end) throws JsonSyntaxException {
         // Outside a string the room is 0, so the scan finds no run.
         int room = state == State.STRING ? documentBytesMax - document.size() : 0;
-        int at = JsonStringScanner.end(part, from, from + Math.min(end - from, room));
+        int at = JsonStringScanner.indexOfSpecial(part, from, from + Math.min(end - from, room));
         if (at == from) {
             feed(part[from]);
             return 1;
@@ -175,13 +175,13 @@ public final class JsonSplitter {
             case NUMBER -> {} // Whoever parses the document also checks its numbers.
             default -> {
                 if (!isBlank((byte) c)) {
-                    structural(c);
+                    betweenTokens(c);
                 }
             }
         }
     }
 
-    private void structural(char c) throws JsonSyntaxException {
+    private void betweenTokens(char c) throws JsonSyntaxException {
         switch (state) {
             case VALUE -> beginValue(c);
             case FIRST_ELEMENT -> {
@@ -288,7 +288,7 @@ public final class JsonSplitter {
 
     private void inEscape(char c) throws JsonSyntaxException {
         if (c == 'u') {
-            hexLeft = 4;
+            hexDigitsLeft = 4;
             state = State.HEX;
         } else if ("\"\\/bfnrt".indexOf(c) >= 0) {
             state = State.STRING;
@@ -301,8 +301,8 @@ public final class JsonSplitter {
         if (Character.digit(c, 16) < 0) {
             throw invalid(c, "in \\u hexadecimal character escape");
         }
-        hexLeft--;
-        if (hexLeft == 0) {
+        hexDigitsLeft--;
+        if (hexDigitsLeft == 0) {
             state = State.STRING;
         }
     }
@@ -330,22 +330,22 @@ public final class JsonSplitter {
     }
 
     private void complete() throws JsonSyntaxException {
-        hasCompleted = true;
-        // A document that is only a number is never kept: the byte that has ended it is fed next,
-        // and would be appended to it.
-        isKept = keepsUntilEnd && state != State.NUMBER;
-        if (!isKept) {
-            passOn();
+        hasCompletedDocument = true;
+        // A document that is only a number cannot wait for end(). The byte after the number is fed
+        // next, and would be appended to the kept document.
+        hasKeptDocument = keepsUntilEnd && state != State.NUMBER;
+        if (!hasKeptDocument) {
+            emitDocument();
         }
     }
 
-    private void passOn() throws JsonSyntaxException {
+    private void emitDocument() throws JsonSyntaxException {
         byte[] text = document.take();
         discard();
         if (!UnsafeByteOperations.unsafeWrap(text).isValidUtf8()) {
             throw new JsonSyntaxException("invalid UTF-8");
         }
-        documents.accept(text);
+        onDocument.accept(text);
     }
 
     private static boolean isBlank(byte b) {

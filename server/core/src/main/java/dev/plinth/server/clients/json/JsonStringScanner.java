@@ -11,7 +11,7 @@ import java.nio.ByteOrder;
 final class JsonStringScanner {
     private static final VarHandle WORDS =
             MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
-    private static final long EACH_BYTE = 0x0101_0101_0101_0101L;
+    private static final long ONE_IN_EACH_BYTE = 0x0101_0101_0101_0101L;
     private static final long HIGHEST_BITS = 0x8080_8080_8080_8080L;
 
     private JsonStringScanner() {}
@@ -20,7 +20,7 @@ final class JsonStringScanner {
      * Returns the index of the first quote, backslash or control character in the range, or {@code
      * to} if there is none.
      */
-    static int end(byte[] bytes, int from, int to) {
+    static int indexOfSpecial(byte[] bytes, int from, int to) {
         int at = from;
         while (to - at >= Long.BYTES && isPlain((long) WORDS.get(bytes, at))) {
             at += Long.BYTES;
@@ -32,15 +32,15 @@ final class JsonStringScanner {
     }
 
     /**
-     * Whether eight bytes contain no quote, backslash or control character. The XOR turns the
-     * wanted character into 0. A byte that is less than what is subtracted from it borrows, which
-     * sets its highest bit. The AND with {@code ~word} ignores bytes whose highest bit was already
-     * set.
+     * Whether eight bytes contain no quote, backslash or control character. The XOR turns a quote
+     * or a backslash into 0, and subtracting 1 then sets that byte's highest bit. Subtracting a
+     * space does the same for a control character. The AND with {@code ~word} ignores bytes whose
+     * highest bit was already set.
      */
     private static boolean isPlain(long word) {
-        long quotes = (word ^ (EACH_BYTE * '"')) - EACH_BYTE;
-        long backslashes = (word ^ (EACH_BYTE * '\\')) - EACH_BYTE;
-        long controls = word - EACH_BYTE * ' ';
+        long quotes = (word ^ (ONE_IN_EACH_BYTE * '"')) - ONE_IN_EACH_BYTE;
+        long backslashes = (word ^ (ONE_IN_EACH_BYTE * '\\')) - ONE_IN_EACH_BYTE;
+        long controls = word - ONE_IN_EACH_BYTE * ' ';
         return ((quotes | backslashes | controls) & ~word & HIGHEST_BITS) == 0;
     }
 }

@@ -12,11 +12,11 @@ import com.google.protobuf.Descriptors.OneofDescriptor;
 import java.util.Base64;
 
 /**
- * Rewrites a JSON request that only the gateway of etcd 3.5 accepts into the usual form. If a field
- * appears twice under one name, the last value counts. If it appears under both of its names, the
- * name in lowerCamelCase wins. If several alternatives of a {@code oneof} appear, the last one in
- * the schema wins. Bytes may be an array of numbers, and {@code null} stands for an empty request
- * or an empty element.
+ * Rewrites a JSON request into the usual form, because the gateway of etcd 3.5 accepts more than
+ * that. If a field appears twice under one name, the last value counts. If it appears under both
+ * its schema name and its lowerCamelCase name, the latter wins. If several alternatives of a {@code
+ * oneof} appear, the last one in the schema wins. Bytes may be an array of numbers, and {@code
+ * null} stands for an empty request or an empty element.
  */
 final class LenientRequests {
     private LenientRequests() {}
@@ -29,13 +29,13 @@ final class LenientRequests {
      */
     static String rewritten(String document, Descriptor message) throws JsonSyntaxException {
         try {
-            return message(JsonParser.parseString(document), message).toString();
+            return rewriteMessage(JsonParser.parseString(document), message).toString();
         } catch (JsonParseException e) {
             throw new JsonSyntaxException(String.valueOf(e.getMessage()));
         }
     }
 
-    private static JsonElement message(JsonElement element, Descriptor message) {
+    private static JsonElement rewriteMessage(JsonElement element, Descriptor message) {
         JsonObject result = new JsonObject();
         if (!(element instanceof JsonObject given)) {
             return element.isJsonNull() ? result : element;
@@ -53,21 +53,21 @@ final class LenientRequests {
             }
             result.add(
                     field.getName(),
-                    field.isRepeated() ? list(value, field) : single(value, field));
+                    field.isRepeated() ? rewriteList(value, field) : rewriteValue(value, field));
         }
         return result;
     }
 
-    private static JsonElement list(JsonElement value, FieldDescriptor field) {
+    private static JsonElement rewriteList(JsonElement value, FieldDescriptor field) {
         if (value instanceof JsonArray elements) {
-            elements.asList().replaceAll(element -> single(element, field));
+            elements.asList().replaceAll(element -> rewriteValue(element, field));
         }
         return value;
     }
 
-    private static JsonElement single(JsonElement value, FieldDescriptor field) {
+    private static JsonElement rewriteValue(JsonElement value, FieldDescriptor field) {
         return switch (field.getJavaType()) {
-            case MESSAGE -> message(value, field.getMessageType());
+            case MESSAGE -> rewriteMessage(value, field.getMessageType());
             case BYTE_STRING -> value instanceof JsonArray numbers ? base64(numbers) : value;
             case STRING -> value.isJsonNull() ? new JsonPrimitive("") : value;
             case ENUM -> value.isJsonNull() ? new JsonPrimitive(0) : value;

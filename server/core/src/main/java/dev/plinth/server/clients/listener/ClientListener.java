@@ -7,7 +7,7 @@ import dev.plinth.server.observability.SinkLoggerFinder;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.threads.EventLoopThrottle;
-import dev.plinth.server.threads.FairReads;
+import dev.plinth.server.threads.FairRecvAllocator;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.channel.Channel;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A listener for clients. It handles gRPC over HTTP/2, and passes all other connections to {@link
- * PlainHttp}.
+ * NonGrpcHandlers}.
  *
  * <p>{@link ProtocolSniffer} tells the protocols apart by the first bytes of a connection.
  */
@@ -41,9 +41,10 @@ public final class ClientListener implements AutoCloseable {
 
     private final Channel socket;
     private final ChannelGroup connections;
-    private final ListeningSocket.Setup setup;
+    private final ListeningSocket.ConnectionInitializer setup;
 
-    private ClientListener(Channel socket, ChannelGroup connections, ListeningSocket.Setup setup) {
+    private ClientListener(
+            Channel socket, ChannelGroup connections, ListeningSocket.ConnectionInitializer setup) {
         this.setup = setup;
         this.socket = socket;
         this.connections = connections;
@@ -53,7 +54,7 @@ public final class ClientListener implements AutoCloseable {
      * Starts listening.
      *
      * @param tls for encrypted connections; null for plain ones
-     * @param plainHttp handles connections that are not gRPC; null to reject them
+     * @param nonGrpcHandlers handles connections that are not gRPC; null to reject them
      * @throws IOException if the address cannot be bound
      */
     public static ClientListener start(
@@ -62,10 +63,10 @@ public final class ClientListener implements AutoCloseable {
             ListenerOptions options,
             MethodTable methods,
             @Nullable ServerTls tls,
-            @Nullable PlainHttp plainHttp)
+            @Nullable NonGrpcHandlers nonGrpcHandlers)
             throws IOException {
-        Router router = Router.to(new Destination(methods, plainHttp));
-        return start(transport.bind(address), options, router, tls, plainHttp != null);
+        Router router = Router.to(new Destination(methods, nonGrpcHandlers));
+        return start(transport.bind(address), options, router, tls, nonGrpcHandlers != null);
     }
 
     /**
@@ -83,29 +84,30 @@ public final class ClientListener implements AutoCloseable {
 
         // On a TLS port that also serves HTTP, etcd handles gRPC with Go's HTTP server, which does
         // not limit pings.
-        boolean countsPings = tls == null || !servesHttp;
+        boolean limitsPings = tls == null || !servesHttp;
         ConnectionSettings settings =
                 new ConnectionSettings(
                         options.concurrentStreamsMax(),
-                        countsPings ? Math.max(0, options.keepAliveMinTimeNanos()) : 0,
+                        limitsPings ? Math.max(0, options.keepAliveMinTimeNanos()) : 0,
                         options.keepAliveIntervalNanos(),
                         options.keepAliveTimeoutNanos(),
                         options.memory().isTight(),
                         streamsMaxWarning(options.concurrentStreamsMax()));
-        EventLoopThrottle handshakeTurns = HandshakeThrottle.newTurns();
-        FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
+        EventLoopThrottle handshakeThrottle = HandshakeThrottle.newLoopThrottle();
+        FairRecvAllocator reads =
+                new FairRecvAllocator(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
         Function<Destination, ProtocolSniffer> sniffers =
                 chosen ->
                         new ProtocolSniffer(
                                 chosen.methods(),
                                 settings,
-                                options.certificatesNameUsers(),
+                                options.identifiesUsersByCertificate(),
                                 servesHttp ? chosen.http() : null);
-        ConnectionLimit limit = options.connections();
+        ConnectionLimit limit = options.connectionLimit();
         if (limit != null) {
-            limit.count(socket.channel());
+            limit.applyTo(socket.channel());
         }
-        ListeningSocket.Setup setup =
+        ListeningSocket.ConnectionInitializer setup =
                 connection -> {
                     connection.config().setRecvByteBufAllocator(reads);
                     connections.add(connection);
@@ -116,7 +118,7 @@ public final class ClientListener implements AutoCloseable {
                         return;
                     }
                     if (tls != null) {
-                        connection.pipeline().addLast(new HandshakeThrottle(handshakeTurns));
+                        connection.pipeline().addLast(new HandshakeThrottle(handshakeThrottle));
                     }
                     RoutingHandler.begin(
                             connection,
@@ -124,7 +126,7 @@ public final class ClientListener implements AutoCloseable {
                             router,
                             chosen -> connection.pipeline().addLast(sniffers.apply(chosen)));
                 };
-        socket.accept(setup);
+        socket.startAccepting(setup);
         return new ClientListener(socket.channel(), connections, setup);
     }
 
@@ -157,7 +159,7 @@ public final class ClientListener implements AutoCloseable {
      * Returns the code that sets up this listener's connections. It can also serve a connection
      * that another socket has accepted.
      */
-    public ListeningSocket.Setup setup() {
+    public ListeningSocket.ConnectionInitializer setup() {
         return setup;
     }
 
@@ -171,7 +173,7 @@ public final class ClientListener implements AutoCloseable {
     }
 
     /** Accepts no more connections and calls. The current calls go on. */
-    public void acceptNoMore() {
+    public void stopAccepting() {
         closeSocket();
         for (Channel connection : connections) {
             connection.eventLoop().execute(() -> shutDown(connection));
@@ -179,7 +181,7 @@ public final class ClientListener implements AutoCloseable {
     }
 
     private static void shutDown(Channel connection) {
-        if (connection.pipeline().last() instanceof PlainHttp.Connection http) {
+        if (connection.pipeline().last() instanceof NonGrpcHandlers.Connection http) {
             http.closeAfterResponse();
         } else {
             ConnectionHandler.shutDown(connection);
@@ -210,7 +212,7 @@ public final class ClientListener implements AutoCloseable {
         closeSocket();
         List<ChannelFuture> closed = new ArrayList<>();
         for (Channel connection : connections) {
-            closed.add(ConnectionHandler.cut(connection));
+            closed.add(ConnectionHandler.closeAbruptly(connection));
         }
         long end = System.nanoTime() + CLOSE_NANOS_MAX;
         for (ChannelFuture one : closed) {

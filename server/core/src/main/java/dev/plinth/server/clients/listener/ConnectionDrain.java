@@ -15,14 +15,14 @@ import java.util.stream.Collectors;
 
 /**
  * Ends the connections of clients when a new process takes over the member, so that the clients can
- * continue with that process. Each call that will end by itself gets its response. Watches and
- * other endless calls then lose their connection, after which etcd's clients resume them. All other
- * clients wait meanwhile, so the time limits here are short.
+ * continue with that process. Finite calls get their responses first. Watches and other endless
+ * calls then lose their connection, after which etcd's clients resume them. No new connection is
+ * served meanwhile, so the time limits here are short.
  */
 public final class ConnectionDrain {
     /**
-     * How long a client has to confirm the end of its connection, or to send an HTTP request that
-     * may be on its way.
+     * How long to wait until a client confirms the end of its connection, or until an HTTP request
+     * that is already on its way arrives.
      */
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -55,30 +55,30 @@ public final class ConnectionDrain {
         for (long elapsedNanos = 0;
                 !byLoop.isEmpty();
                 elapsedNanos = clock.monotonicNanos() - begin) {
-            turn(byLoop, elapsedNanos);
+            stepAll(byLoop, elapsedNanos);
             if (elapsedNanos > CALL_NANOS) {
                 break;
             }
             LockSupport.parkNanos(PAUSE_NANOS);
         }
         List<Channel> busy = byLoop.values().stream().flatMap(List::stream).toList();
-        // toList() starts all cuts before the first one is awaited.
+        // toList() begins to close all connections before the first one is awaited.
         busy.stream()
-                .map(ConnectionHandler::cut)
+                .map(ConnectionHandler::closeAbruptly)
                 .toList()
-                .forEach(cut -> cut.awaitUninterruptibly());
+                .forEach(closing -> closing.awaitUninterruptibly());
         return busy.size();
     }
 
     /** Takes one step for each connection, on its event loop, and removes those that have ended. */
-    private static void turn(Map<EventLoop, List<Channel>> byLoop, long elapsedNanos) {
-        List<CompletableFuture<?>> turns = new ArrayList<>();
+    private static void stepAll(Map<EventLoop, List<Channel>> byLoop, long elapsedNanos) {
+        List<CompletableFuture<?>> steps = new ArrayList<>();
         byLoop.forEach((loop, open) ->
-                turns.add(
+                steps.add(
                         CompletableFuture.runAsync(
                                 () -> open.removeIf(one -> stepTowardEnd(one, elapsedNanos)),
                                 loop)));
-        turns.forEach(CompletableFuture::join);
+        steps.forEach(CompletableFuture::join);
         byLoop.values().removeIf(List::isEmpty);
     }
 
@@ -94,7 +94,7 @@ public final class ConnectionDrain {
         if (http2 != null) {
             return http2.drain(elapsedNanos > GRACE_NANOS);
         }
-        if (connection.pipeline().last() instanceof PlainHttp.Connection http) {
+        if (connection.pipeline().last() instanceof NonGrpcHandlers.Connection http) {
             return http.drain(elapsedNanos > GRACE_NANOS);
         }
         // The connection has no protocol yet, for example because its handshake is still running.

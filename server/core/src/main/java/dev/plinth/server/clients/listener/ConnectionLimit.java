@@ -17,7 +17,7 @@ public final class ConnectionLimit {
     private final int connectionsMax;
     private final Runnable onFull;
     private final List<Channel> listeners = new ArrayList<>();
-    private int open;
+    private int openCount;
     private boolean isFull;
     private boolean hasReportedFull;
 
@@ -38,7 +38,7 @@ public final class ConnectionLimit {
     }
 
     /** Counts the connections of a listening socket. Call this right before it accepts them. */
-    public void count(Channel listener) {
+    public void applyTo(Channel listener) {
         listener.pipeline().addFirst(new Counter());
         synchronized (this) {
             listeners.add(listener);
@@ -53,12 +53,13 @@ public final class ConnectionLimit {
     private void opened() {
         boolean mustReport;
         synchronized (this) {
-            open++;
-            if (open < connectionsMax) {
+            openCount++;
+            if (openCount < connectionsMax) {
                 return;
             }
             isFull = true;
-            // Netty itself resumes a listener some time after a failed accept, so stop them again.
+            // Stop the listeners even if they were stopped before, because Netty resumes a listener
+            // by itself some time after a failed accept.
             listeners.forEach(listener -> listener.config().setAutoRead(false));
             mustReport = !hasReportedFull;
             hasReportedFull = true;
@@ -69,11 +70,11 @@ public final class ConnectionLimit {
     }
 
     private synchronized void closed() {
-        open--;
-        if (open <= connectionsMax / 2) {
+        openCount--;
+        if (openCount <= connectionsMax / 2) {
             hasReportedFull = false;
         }
-        if (isFull && open < connectionsMax) {
+        if (isFull && openCount < connectionsMax) {
             isFull = false;
             listeners.forEach(listener -> listener.config().setAutoRead(true));
         }

@@ -16,47 +16,50 @@ import java.util.ArrayDeque;
  * event loop.
  */
 final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
-    static final int PER_ROUND = 1;
+    static final int HANDSHAKES_PER_ROUND = 1;
 
     /** One more handshake may begin for each such period that the loop spends on other work. */
-    private static final long NANOS_PER_EXTRA = 2_000_000;
+    private static final long NANOS_PER_EXTRA_HANDSHAKE = 2_000_000;
 
     /**
      * The first byte of a TLS handshake. A port may also take plain connections, which do not wait.
      */
-    private static final byte HANDSHAKE = 22;
+    private static final byte TLS_HANDSHAKE_RECORD = 22;
 
-    private final EventLoopThrottle turns;
-    private final ArrayDeque<ByteBuf> held = new ArrayDeque<>(1);
+    private final EventLoopThrottle throttle;
+    private final ArrayDeque<ByteBuf> heldBuffers = new ArrayDeque<>(1);
 
-    HandshakeThrottle(EventLoopThrottle turns) {
-        this.turns = turns;
+    HandshakeThrottle(EventLoopThrottle throttle) {
+        this.throttle = throttle;
     }
 
     /** Creates the throttle that gives turns to the connections of one listener. */
-    static EventLoopThrottle newTurns() {
-        return new EventLoopThrottle(PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
+    static EventLoopThrottle newLoopThrottle() {
+        return new EventLoopThrottle(
+                HANDSHAKES_PER_ROUND, NANOS_PER_EXTRA_HANDSHAKE, new SystemClock()::monotonicNanos);
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object bytes) {
-        if (held.isEmpty() && passOrWait(ctx, (ByteBuf) bytes)) {
+        if (heldBuffers.isEmpty() && passOrWait(ctx, (ByteBuf) bytes)) {
             ctx.pipeline().remove(this);
             ctx.fireChannelRead(bytes);
         } else {
             // Keep a copy, because the read buffer is far larger than its content, and thousands of
             // connections may wait.
-            held.add(Unpooled.copiedBuffer((ByteBuf) bytes));
+            heldBuffers.add(Unpooled.copiedBuffer((ByteBuf) bytes));
             ReferenceCountUtil.release(bytes);
             ctx.channel().config().setAutoRead(false);
         }
     }
 
-    /** Returns whether the first bytes may go on now. If not, it has queued {@link #turnCame}. */
+    /**
+     * Returns whether the first bytes may go on now. If not, it has queued {@link #onTurnGiven}.
+     */
     private boolean passOrWait(ChannelHandlerContext ctx, ByteBuf first) {
         return !first.isReadable()
-                || first.getByte(first.readerIndex()) != HANDSHAKE
-                || turns.take(ctx.executor(), () -> turnCame(ctx));
+                || first.getByte(first.readerIndex()) != TLS_HANDSHAKE_RECORD
+                || throttle.admitOrQueue(ctx.executor(), () -> onTurnGiven(ctx));
     }
 
     /**
@@ -65,19 +68,19 @@ final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
      */
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
-        if (held.isEmpty()) {
+        if (heldBuffers.isEmpty()) {
             ctx.fireChannelReadComplete();
         }
     }
 
     /** Passes the held bytes on. Returns false if the connection has closed meanwhile. */
-    private boolean turnCame(ChannelHandlerContext ctx) {
+    private boolean onTurnGiven(ChannelHandlerContext ctx) {
         if (ctx.isRemoved() || !ctx.channel().isActive()) {
             return false;
         }
         ctx.channel().config().setAutoRead(true);
-        while (!held.isEmpty()) {
-            ctx.fireChannelRead(held.remove());
+        while (!heldBuffers.isEmpty()) {
+            ctx.fireChannelRead(heldBuffers.remove());
         }
         ctx.fireChannelReadComplete();
         if (!ctx.isRemoved()) {
@@ -88,7 +91,7 @@ final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
 
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        held.forEach(ByteBuf::release);
-        held.clear();
+        heldBuffers.forEach(ByteBuf::release);
+        heldBuffers.clear();
     }
 }

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param keepAliveTimeoutNanos how long to wait for the response to a ping before closing the
  *     connection
  * @param memory budget for requests that are being received
- * @param certificatesNameUsers whether a client's certificate identifies its user
- * @param connections limits the number of open connections; null for no limit
+ * @param identifiesUsersByCertificate whether a client's certificate identifies its user
+ * @param connectionLimit limits the number of open connections; null for no limit
  */
 public record ListenerOptions(
         int concurrentStreamsMax,
@@ -23,8 +23,8 @@ public record ListenerOptions(
         long keepAliveIntervalNanos,
         long keepAliveTimeoutNanos,
         MemoryBudget memory,
-        boolean certificatesNameUsers,
-        @Nullable ConnectionLimit connections) {
+        boolean identifiesUsersByCertificate,
+        @Nullable ConnectionLimit connectionLimit) {
     /**
      * Allows as many streams as the heap can hold, and has etcd's keep-alive times of 5 s, 2 h and
      * 20 s.
@@ -36,10 +36,10 @@ public record ListenerOptions(
                     /* keepAliveIntervalNanos= */ 7_200_000_000_000L,
                     /* keepAliveTimeoutNanos= */ 20_000_000_000L,
                     MemoryBudget.unbounded(),
-                    /* certificatesNameUsers= */ false,
-                    /* connections= */ null);
+                    /* identifiesUsersByCertificate= */ false,
+                    /* connectionLimit= */ null);
 
-    /** Bounds the streams by the heap, whatever was asked for. */
+    /** Lowers {@code concurrentStreamsMax} to the number of streams that the heap can hold. */
     public ListenerOptions {
         concurrentStreamsMax = streamsMax(concurrentStreamsMax);
     }

@@ -10,19 +10,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Routes the connections of a member's client ports to the main store, until an extension such as
- * the keyspaces installs another router, the <i>successor</i>. It also keeps track of the main
+ * the keyspaces installs another router, the <i>delegate</i>. It also keeps track of the main
  * store's connections. Thread-safe.
  */
 public final class MemberRouter implements Router {
-    private final Set<Channel> served = new HashSet<>();
+    private final Set<Channel> mainConnections = new HashSet<>();
     private volatile @Nullable Destination mainStore;
-    private volatile @Nullable Router successor;
+    private volatile @Nullable Router delegate;
 
     /**
      * Sets the main store's destination. Call this before the ports are opened, or before a
-     * successor chooses that store.
+     * delegate chooses that store.
      */
-    public void leadTo(Destination store) {
+    public void setMainStore(Destination store) {
         mainStore = store;
     }
 
@@ -30,19 +30,19 @@ public final class MemberRouter implements Router {
      * Lets another router decide from now on. Returns the connections that were routed already. The
      * new router will not be asked about them.
      */
-    public synchronized List<Channel> handOver(Router next) {
-        successor = next;
-        return connections();
+    public synchronized List<Channel> delegateTo(Router next) {
+        delegate = next;
+        return mainConnections();
     }
 
     /** The open connections of the main store, whichever router has chosen it. */
-    public synchronized List<Channel> connections() {
-        return List.copyOf(served);
+    public synchronized List<Channel> mainConnections() {
+        return List.copyOf(mainConnections);
     }
 
     @Override
     public void accepted(Channel connection) {
-        Router next = successor;
+        Router next = delegate;
         if (next != null) {
             next.accepted(connection);
         }
@@ -52,7 +52,7 @@ public final class MemberRouter implements Router {
     public void route(Channel connection, Consumer<Destination> serve) {
         Router next;
         synchronized (this) {
-            next = successor;
+            next = delegate;
             if (next == null) {
                 remember(connection);
             }
@@ -72,11 +72,11 @@ public final class MemberRouter implements Router {
     }
 
     private synchronized void remember(Channel connection) {
-        served.add(connection);
+        mainConnections.add(connection);
         var _ = connection.closeFuture().addListener(_ -> forget(connection));
     }
 
     private synchronized void forget(Channel connection) {
-        served.remove(connection);
+        mainConnections.remove(connection);
     }
 }

@@ -4,7 +4,7 @@ import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.http2.RequestHandler;
-import dev.plinth.server.rpc.GrpcRequests;
+import dev.plinth.server.rpc.GrpcRequestHandler;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -28,33 +28,37 @@ import org.jspecify.annotations.Nullable;
  * <p>If a client sends nothing at all, the connection is closed after five minutes.
  */
 final class ProtocolSniffer extends ByteToMessageDecoder {
-    private static final long FIRST_BYTES_MINUTES = 5;
+    private static final long FIRST_BYTES_TIMEOUT_MINUTES = 5;
     private static final String HTTP_2_START = "PRI";
 
     private final @Nullable MethodTable methods;
     private final ConnectionSettings settings;
     private final boolean certificatesNameUsers;
-    private final @Nullable PlainHttp plainHttp;
+    private final @Nullable NonGrpcHandlers nonGrpcHandlers;
     private @Nullable Future<?> deadline;
 
     /**
      * @param methods null to close a connection that uses HTTP/2
-     * @param plainHttp handles requests that are not gRPC; null to reject them
+     * @param certificatesNameUsers whether the common name in a client's certificate identifies its
+     *     user
+     * @param nonGrpcHandlers handles requests that are not gRPC; null to reject them
      */
     ProtocolSniffer(
             @Nullable MethodTable methods,
             ConnectionSettings settings,
             boolean certificatesNameUsers,
-            @Nullable PlainHttp plainHttp) {
+            @Nullable NonGrpcHandlers nonGrpcHandlers) {
         this.certificatesNameUsers = certificatesNameUsers;
         this.methods = methods;
         this.settings = settings;
-        this.plainHttp = plainHttp;
+        this.nonGrpcHandlers = nonGrpcHandlers;
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
-        deadline = ctx.executor().schedule(() -> close(ctx), FIRST_BYTES_MINUTES, TimeUnit.MINUTES);
+        deadline =
+                ctx.executor()
+                        .schedule(() -> close(ctx), FIRST_BYTES_TIMEOUT_MINUTES, TimeUnit.MINUTES);
     }
 
     private static void close(ChannelHandlerContext ctx) {
@@ -63,23 +67,23 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
 
     @Override
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
-        int known = Math.min(in.readableBytes(), HTTP_2_START.length());
-        for (int i = 0; i < known; i++) {
+        int comparedBytes = Math.min(in.readableBytes(), HTTP_2_START.length());
+        for (int i = 0; i < comparedBytes; i++) {
             if (in.getByte(in.readerIndex() + i) != HTTP_2_START.charAt(i)) {
                 becomeHttp1(ctx);
                 return;
             }
         }
-        if (known == HTTP_2_START.length()) {
+        if (comparedBytes == HTTP_2_START.length()) {
             becomeHttp2(ctx);
         }
     }
 
     private void becomeHttp1(ChannelHandlerContext ctx) {
-        if (plainHttp == null) {
+        if (nonGrpcHandlers == null) {
             close(ctx);
         } else {
-            plainHttp.serve(ctx.pipeline());
+            nonGrpcHandlers.serve(ctx.pipeline());
             ctx.pipeline().remove(this);
         }
     }
@@ -92,14 +96,16 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
         Channel connection = ctx.channel();
         RemoteIdentity identity = RemoteIdentity.of(connection);
         Client client =
-                Client.connected(
+                Client.ofConnection(
                         connection.remoteAddress(),
                         identity == null ? null : identity.commonName(),
                         certificatesNameUsers);
         // The identity is null without TLS, where HTTP/2 is only for gRPC.
-        RequestHandler others =
-                plainHttp == null || identity == null ? null : plainHttp.sharedRequests();
-        RequestHandler requests = new GrpcRequests(methods, client, others);
+        RequestHandler nonGrpcRequests =
+                nonGrpcHandlers == null || identity == null
+                        ? null
+                        : nonGrpcHandlers.http2RequestHandler();
+        RequestHandler requests = new GrpcRequestHandler(methods, client, nonGrpcRequests);
         ctx.pipeline().addLast(new ConnectionHandler(settings, requests)).remove(this);
     }
 

@@ -66,20 +66,20 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         if (!hasHandshake) {
-            ask(ctx);
+            askRouter(ctx);
         }
     }
 
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
-            ask(ctx);
+            askRouter(ctx);
         } else {
             ctx.fireUserEventTriggered(event);
         }
     }
 
-    private void ask(ChannelHandlerContext ctx) {
+    private void askRouter(ChannelHandlerContext ctx) {
         router.route(
                 ctx.channel(),
                 destination -> {

@@ -36,8 +36,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
 /**
- * The event loops for sockets. Uses native epoll if its library can be loaded and its system calls
- * are allowed, otherwise NIO.
+ * The event loops for sockets, and the methods that create listening sockets on them. Uses native
+ * epoll if its library can be loaded and its system calls are allowed, otherwise NIO.
  *
  * @param serverChannel the matching type of listening socket
  * @param socketChannel the matching type of client socket
@@ -58,10 +58,10 @@ public record SocketLoops(
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
     /**
-     * How many clients may share the {@link #peerLoop} after {@link #sparePeerLoop}. Their writes
-     * need no change of thread there.
+     * How many clients may share the {@link #peerLoop} after {@link #limitClientsOnPeerLoop}. A few
+     * are allowed, because on that loop their writes need not be handed to another thread.
      */
-    private static final int SPARED_LOOP_CLIENTS_MAX = 32;
+    private static final int PEER_LOOP_CLIENTS_MAX = 32;
 
     private static final int BACKLOG = 4096;
 
@@ -78,11 +78,12 @@ public record SocketLoops(
     /**
      * Starts event loops.
      *
-     * @param around wraps the task that each loop's thread runs for its whole life
+     * @param taskWrapper wraps the task that each loop's thread runs for its whole life
      */
-    public static SocketLoops open(int loops, boolean sharesPorts, UnaryOperator<Runnable> around) {
+    public static SocketLoops open(
+            int loops, boolean sharesPorts, UnaryOperator<Runnable> taskWrapper) {
         ThreadFactory named = new DefaultThreadFactory("socket");
-        ThreadFactory threads = work -> named.newThread(around.apply(work));
+        ThreadFactory threads = work -> named.newThread(taskWrapper.apply(work));
         boolean epoll = hasEpoll();
         IoHandlerFactory handlers = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
         EventLoopGroup group = new BalancedLoops(loops, threads, handlers);
@@ -94,7 +95,7 @@ public record SocketLoops(
     }
 
     /**
-     * Binds a socket for clients, which accepts none yet.
+     * Binds a listening socket for clients. It does not accept connections yet.
      *
      * @throws IOException if the address cannot be bound
      */
@@ -162,11 +163,11 @@ public record SocketLoops(
         if (!sharesPorts) {
             return Map.of(ChannelOption.SO_REUSEADDR, true);
         }
-        ChannelOption<Boolean> shared =
+        ChannelOption<Boolean> reusePort =
                 isEpoll()
                         ? EpollChannelOption.SO_REUSEPORT
                         : NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT);
-        return Map.of(ChannelOption.SO_REUSEADDR, true, shared, true);
+        return Map.of(ChannelOption.SO_REUSEADDR, true, reusePort, true);
     }
 
     /** The type of listening socket for an address, which may be a Unix socket. */
@@ -192,9 +193,9 @@ public record SocketLoops(
      * loop carries the raft messages of many stores, which must not wait behind a flood of calls.
      * Half of those few places are kept for the clients of the ports that are open already.
      */
-    public void sparePeerLoop() {
+    public void limitClientsOnPeerLoop() {
         if (group instanceof BalancedLoops loops) {
-            loops.limitFirstLoop(SPARED_LOOP_CLIENTS_MAX);
+            loops.limitFirstLoop(PEER_LOOP_CLIENTS_MAX);
         }
     }
 

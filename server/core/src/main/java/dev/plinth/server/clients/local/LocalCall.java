@@ -26,10 +26,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call to a service from within the process, as the JSON gateway, locks and elections make them.
- * The service sees an ordinary {@link Call}. The caller supplies an executor that takes the place
- * of a connection's event loop. That loop runs the service's listener, and only it may use the
- * methods that this class adds to {@code Call}.
+ * A call to a service from within the process. The JSON gateway, locks and elections make such
+ * calls. The service sees an ordinary {@link Call}. The caller supplies an executor, the
+ * <em>loop</em>, in place of a connection's event loop. The service's listener runs on the loop.
+ * The methods that this class adds to {@code Call} must be called on the loop too.
  */
 public final class LocalCall extends Call {
     /** Receives the responses, on the call's loop. */
@@ -44,10 +44,10 @@ public final class LocalCall extends Call {
         void closed(Status status);
 
         /**
-         * Called when {@link LocalCall#takesRequest} has become true, so that the caller can send
+         * Called when {@link LocalCall#wantsRequest} has become true, so that the caller can send
          * its next request.
          */
-        default void readOn() {}
+        default void readyForRequest() {}
 
         /**
          * Called when the call is about to end because its responses are not being read. The caller
@@ -63,7 +63,7 @@ public final class LocalCall extends Call {
     private final Caller caller;
 
     /** How many more requests the service has asked for. */
-    private final AtomicInteger wanted = new AtomicInteger();
+    private final AtomicInteger wantedRequests = new AtomicInteger();
 
     // Only the loop uses these fields.
     private final ArrayDeque<MessageLite> requests = new ArrayDeque<>(1);
@@ -72,13 +72,13 @@ public final class LocalCall extends Call {
     private boolean isHalfClosePending;
 
     /**
-     * Whether {@link #pass} is delivering events to the service or the caller. It is also true
-     * until {@link #start} has set the listener.
+     * Whether {@link #deliverEvents} is delivering events to the service or the caller. It is also
+     * true until {@link #start} has set the listener.
      */
-    private boolean isPassing = true;
+    private boolean isDelivering = true;
 
-    private boolean hasServiceEnded;
-    private boolean hasCallerEnded;
+    private boolean isEndReportedToService;
+    private boolean isEndReportedToCaller;
     private long takenBytes;
 
     // Guarded by this object's lock.
@@ -86,7 +86,7 @@ public final class LocalCall extends Call {
     private boolean wantsResponse = true;
 
     /** How the call has ended; null while it goes on. Written with the lock held. */
-    private volatile @Nullable Status end;
+    private volatile @Nullable Status finalStatus;
 
     private volatile boolean isCancelled;
 
@@ -99,7 +99,7 @@ public final class LocalCall extends Call {
             Caller caller) {
         super(entry.descriptor(), headers, client);
         this.entry = entry;
-        this.meter = entry.meter().started(headers);
+        this.meter = entry.meter().onCallStarted(headers);
         this.deadline = deadline;
         this.loop = loop;
         this.caller = caller;
@@ -115,18 +115,19 @@ public final class LocalCall extends Call {
         } catch (RejectedExecutionException _) {
             cancel(Status.UNAVAILABLE.withDescription("the server is stopping"));
         } finally {
-            isPassing = false;
+            isDelivering = false;
         }
     }
 
     /** Whether the service waits for a request. */
-    public boolean takesRequest() {
-        return requests.isEmpty() && wanted.get() > 0;
+    public boolean wantsRequest() {
+        return requests.isEmpty() && wantedRequests.get() > 0;
     }
 
     /**
-     * Asks the scheduler for the call's turn before a request of this length is read. Returns false
-     * if the call must wait; {@code next} then runs after the wait, unless the call has ended.
+     * Asks the scheduler for the call's <em>turn</em> (its permission to run) before a request of
+     * this length is read. Returns false if the call must wait; {@code next} then runs after the
+     * wait, unless the call has ended.
      */
     public boolean takeEarlyTurnOrWait(int length, Runnable next) {
         return !(listener instanceof RequestReader reader)
@@ -144,8 +145,9 @@ public final class LocalCall extends Call {
     }
 
     /**
-     * Keeps the memory of an outer call charged for as long as a queue still holds this call. Use
-     * it after this call has ended.
+     * A queue may still hold this call after its end, and then <em>pins</em> its memory. This
+     * method keeps the memory of an outer call charged until those pins are released. Use it after
+     * this call has ended.
      *
      * @param outer the permit of the client's call for which this call was made
      */
@@ -158,16 +160,16 @@ public final class LocalCall extends Call {
     public void sendRequest(MessageLite request) {
         if (request.getSerializedSize() > entry.messageBytesMax()) {
             cancel(tooLarge(request.getSerializedSize(), entry.messageBytesMax()));
-        } else if (end == null) {
+        } else if (finalStatus == null) {
             requests.add(request);
-            pass();
+            deliverEvents();
         }
     }
 
     /** Tells the service that no more requests follow. */
     public void halfClose() {
         isHalfClosePending = true;
-        pass();
+        deliverEvents();
     }
 
     /** Asks for one more response. The first one comes without this. */
@@ -175,19 +177,19 @@ public final class LocalCall extends Call {
         synchronized (this) {
             wantsResponse = true;
         }
-        pass();
+        deliverEvents();
         if (isReady()) {
-            listener.ready();
+            listener.onReady();
         }
     }
 
     /** Reports that the caller's own client has read {@code bytes} more bytes of a response. */
-    public void took(int bytes) {
+    public void addTakenBytes(int bytes) {
         takenBytes += bytes;
     }
 
     @Override
-    public long takenBytes() {
+    public long sendProgressBytes() {
         return takenBytes;
     }
 
@@ -200,7 +202,7 @@ public final class LocalCall extends Call {
     /** Ends the call at once, and drops the responses that wait. */
     public void cancel() {
         cancel(Status.CANCELLED);
-        pass();
+        deliverEvents();
     }
 
     /**
@@ -210,35 +212,35 @@ public final class LocalCall extends Call {
     private void cancel(Status status) {
         List<EncodedResponse> dropped;
         synchronized (this) {
-            if (end == null || !responses.isEmpty()) {
-                end = status;
+            if (finalStatus == null || !responses.isEmpty()) {
+                finalStatus = status;
                 isCancelled = true;
             }
             dropped = List.copyOf(responses);
             responses.clear();
         }
         dropped.forEach(EncodedResponse::release);
-        later(this::pass);
+        runLater(this::deliverEvents);
     }
 
     /**
      * Delivers all pending events to the service and the caller. If this runs within one of those
      * events, it does nothing, and the outer run delivers them.
      */
-    private void pass() {
-        if (isPassing) {
+    private void deliverEvents() {
+        if (isDelivering) {
             return;
         }
-        isPassing = true;
+        isDelivering = true;
         try {
-            while (passToService() || passToCaller()) {
+            while (deliverToService() || deliverToCaller()) {
                 // One event may cause the next.
             }
         } catch (RuntimeException | Error fault) {
             cancel(Status.UNKNOWN.withDescription("Application error processing RPC"));
             throw fault;
         } finally {
-            isPassing = false;
+            isDelivering = false;
         }
     }
 
@@ -246,55 +248,55 @@ public final class LocalCall extends Call {
      * Delivers one event to the service: the call's end, a request, or the end of the requests.
      * Returns false if none is due.
      */
-    private boolean passToService() {
-        Status status = end;
-        if (status != null && !hasServiceEnded) {
-            hasServiceEnded = true;
+    private boolean deliverToService() {
+        Status status = finalStatus;
+        if (status != null && !isEndReportedToService) {
+            isEndReportedToService = true;
             requests.clear();
             if (timer != null) {
                 timer.cancel(false);
             }
-            meter.ended(status);
-            listener.ended();
-        } else if (status == null && !requests.isEmpty() && wanted.get() > 0) {
-            wanted.decrementAndGet();
-            passRequest(requests.remove());
+            meter.onCallEnded(status);
+            listener.onEnded();
+        } else if (status == null && !requests.isEmpty() && wantedRequests.get() > 0) {
+            wantedRequests.decrementAndGet();
+            deliverRequest(requests.remove());
         } else if (status == null && requests.isEmpty() && isHalfClosePending) {
             isHalfClosePending = false;
-            listener.halfClosed();
+            listener.onHalfClose();
         } else {
             return false;
         }
         return true;
     }
 
-    private void passRequest(MessageLite request) {
+    private void deliverRequest(MessageLite request) {
         int length = request.getSerializedSize();
-        byte[] array = listener.arrayFor(length);
+        byte[] array = listener.allocateArray(length);
         int offset = listener.offsetFor(length);
         try {
             request.writeTo(CodedOutputStream.newInstance(array, offset, length));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        meter.announced();
-        meter.received(length);
-        listener.message(array, offset, length);
+        meter.onRequestAnnounced();
+        meter.onRequestReceived(length);
+        listener.onMessage(array, offset, length);
     }
 
     /** Delivers one response, or the call's end, to the caller. Returns false if neither is due. */
-    private boolean passToCaller() {
+    private boolean deliverToCaller() {
         EncodedResponse next;
         Status status;
         synchronized (this) {
             next = wantsResponse ? responses.poll() : null;
             wantsResponse &= next == null;
-            status = responses.isEmpty() && hasServiceEnded ? end : null;
+            status = responses.isEmpty() && isEndReportedToService ? finalStatus : null;
         }
         if (next != null) {
             caller.response(next);
-        } else if (status != null && !hasCallerEnded) {
-            hasCallerEnded = true;
+        } else if (status != null && !isEndReportedToCaller) {
+            isEndReportedToCaller = true;
             caller.closed(status);
         } else {
             return false;
@@ -309,14 +311,14 @@ public final class LocalCall extends Call {
 
     @Override
     public void request(int messages) {
-        wanted.addAndGet(messages);
+        wantedRequests.addAndGet(messages);
         // A method with a single request asks for it at its start, when there is nothing to deliver
         // yet.
         if (!method().getType().clientSendsOneMessage()) {
-            later(() -> {
-                pass();
-                if (takesRequest()) {
-                    caller.readOn();
+            runLater(() -> {
+                deliverEvents();
+                if (wantsRequest()) {
+                    caller.readyForRequest();
                 }
             });
         }
@@ -324,14 +326,14 @@ public final class LocalCall extends Call {
 
     @Override
     public void sendMessage(EncodableMessage message) {
-        if (add((EncodedResponse) message)) {
-            later(this::pass);
+        if (queueResponse((EncodedResponse) message)) {
+            runLater(this::deliverEvents);
         }
     }
 
     @Override
     public void respond(EncodableMessage message) {
-        if (add((EncodedResponse) message)) {
+        if (queueResponse((EncodedResponse) message)) {
             close(Status.OK);
         }
     }
@@ -340,19 +342,20 @@ public final class LocalCall extends Call {
      * Queues a response for the caller. Returns false if the call has ended, or the response cannot
      * be encoded.
      */
-    private boolean add(EncodedResponse response) {
+    private boolean queueResponse(EncodedResponse response) {
         EncodedResponse kept;
         try {
-            // The response may refer to pages of the store, which are only valid during this call.
-            kept = response.kept();
+            // The response may refer to pages of the store, which are only valid until this method
+            // returns.
+            kept = response.detached();
         } catch (IOException | RuntimeException fault) {
             cancel(Status.INTERNAL.withDescription("grpc: error while marshaling: " + fault));
             return false;
         }
         synchronized (this) {
-            if (end == null) {
+            if (finalStatus == null) {
                 responses.add(kept);
-                meter.sent(kept.size());
+                meter.onResponseSent(kept.size());
                 return true;
             }
         }
@@ -363,14 +366,14 @@ public final class LocalCall extends Call {
     @Override
     public void close(Status status) {
         synchronized (this) {
-            end = end == null ? status : end;
+            finalStatus = finalStatus == null ? status : finalStatus;
         }
-        later(this::pass);
+        runLater(this::deliverEvents);
     }
 
     @Override
     public synchronized boolean isReady() {
-        return end == null && wantsResponse && responses.isEmpty();
+        return finalStatus == null && wantsResponse && responses.isEmpty();
     }
 
     @Override

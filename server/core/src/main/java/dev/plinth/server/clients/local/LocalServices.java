@@ -35,7 +35,7 @@ public record LocalServices(MethodTable methods, ScheduledExecutorService timer)
             entry =
                     new MethodTable.Entry(
                             method,
-                            LocalServices::unknown,
+                            LocalServices::rejectUnknownMethod,
                             Meter.NONE,
                             /* messageBytesMax= */ Integer.MAX_VALUE);
         }
@@ -44,7 +44,7 @@ public record LocalServices(MethodTable methods, ScheduledExecutorService timer)
         return call;
     }
 
-    private static Call.Listener unknown(Call call) {
+    private static Call.Listener rejectUnknownMethod(Call call) {
         String name = call.method().getFullMethodName();
         call.close(Status.UNIMPLEMENTED.withDescription("Method not found: " + name));
         return Call.Listener.NONE;

@@ -25,7 +25,7 @@ public interface CallQuota {
     default void release(long bytes) {}
 
     /** Whether {@link #charge} would refuse a call of this size that is not exempt. */
-    default boolean isFull(long bytes) {
+    default boolean wouldRefuse(long bytes) {
         return false;
     }
 

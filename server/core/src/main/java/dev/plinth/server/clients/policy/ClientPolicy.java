@@ -44,8 +44,8 @@ public interface ClientPolicy {
     }
 
     /**
-     * Reserves the memory that a change of a <i>setting</i> adds: a user, a role or an alarm. Other
-     * requests always pass.
+     * Reserves the memory that a request needs if it adds to the <i>settings</i>, which are the
+     * users, roles and alarms. Other requests always pass.
      *
      * @return a task that the caller must run once, when the request is applied or has failed
      */
@@ -64,25 +64,25 @@ public interface ClientPolicy {
     }
 
     /**
-     * Whether the memory budget is also charged for the buffers of snapshots, reports, the frames
-     * of web sockets and JSON streams. By default it is not, because the main store's backup must
-     * not depend on the memory that clients leave.
+     * Whether buffers are charged to the memory budget too: those for snapshots, reports, web
+     * socket frames and JSON streams. By default they are not, because a backup of the main store
+     * must work even if clients have used up the budget.
      */
     default boolean chargesBuffers() {
         return false;
     }
 
-    default CallQuota calls() {
+    default CallQuota callQuota() {
         return CallQuota.UNLIMITED;
     }
 
     /**
      * Creates the rules for the memory of writes that return or copy stored key-value pairs.
      *
-     * @param pairBytes the size of the largest pair
+     * @param pairBytesMax the size of the largest pair
      */
-    default ResponseCharging newResponseCharging(MemoryBudget memory, int pairBytes) {
-        return new OptimisticCharging(memory, pairBytes);
+    default ResponseCharging newResponseCharging(MemoryBudget memory, int pairBytesMax) {
+        return new OptimisticCharging(memory, pairBytesMax);
     }
 
     /**

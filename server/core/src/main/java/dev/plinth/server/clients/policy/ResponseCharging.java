@@ -9,8 +9,8 @@ import java.util.List;
 
 /**
  * Decides how much memory a write reserves for the stored key-value pairs that it returns or
- * copies. Their size is estimated before the write is proposed, and other writes may change it
- * until it is applied.
+ * copies. Their size is estimated before the write is proposed. The real size may differ, because
+ * other writes may be applied first.
  *
  * <p>A <i>kept value</i> is the stored value that a put with {@code ignore_value} copies into the
  * key's new revision. Any thread may call these methods.
@@ -35,48 +35,56 @@ public interface ResponseCharging {
         boolean tryOvercommit(long bytes);
     }
 
-    /** How many writes that return one pair may go without an estimate at a time. */
+    /**
+     * A write that returns only one pair may skip the estimate. This is how many such writes may be
+     * in flight.
+     */
     int unestimatedWritesMax();
 
     /** Whether the member must have applied all committed entries before it estimates a write. */
     boolean mustCatchUp(MessageLite write);
 
     /**
-     * How many bytes of each kept value the estimate leaves out, because {@link #keptBytes}
+     * How many bytes of each kept value the estimate leaves out, because {@link #keptValueBytes}
      * includes them.
      */
     int prepaidBytes();
 
     /** How many bytes a write reserves for its kept values, besides the estimate. */
-    long keptBytes(MessageLite write);
+    long keptValueBytes(MessageLite write);
 
-    /** Reserves both amounts, like {@link Memory#reserveOrWait}. */
-    boolean reserveOrWait(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
+    /** Reserves {@code estimatedBytes} and {@code keptBytes}, like {@link Memory#reserveOrWait}. */
+    boolean reserveOrWait(Memory callMemory, long estimatedBytes, long keptBytes, Runnable retry)
             throws RefusedException;
 
     /**
      * Whether a write that is being applied may build its response. The write is applied in any
      * case.
      *
-     * @param bytes the real size of the response plus the {@link #keptBytes}
+     * @param bytes the real size of the response plus the {@link #keptValueBytes}
      */
-    boolean mayReturn(Memory call, long bytes);
+    boolean mayBuildResponse(Memory callMemory, long bytes);
 
-    /** The most values that a write can keep. */
-    static int keptValues(MessageLite write) {
+    /**
+     * Counts the puts with {@code ignore_value} in a write. Of a transaction's two branches, the
+     * one with more of them counts.
+     */
+    static int countKeptValues(MessageLite write) {
         return switch (write) {
             case PutRequest put -> put.getIgnoreValue() ? 1 : 0;
             case TxnRequest txn ->
-                    Math.max(keptValues(txn.getSuccessList()), keptValues(txn.getFailureList()));
+                    Math.max(
+                            countKeptValues(txn.getSuccessList()),
+                            countKeptValues(txn.getFailureList()));
             default -> 0;
         };
     }
 
-    private static int keptValues(List<RequestOp> branch) {
+    private static int countKeptValues(List<RequestOp> branch) {
         int count = 0;
         for (RequestOp op : branch) {
             // For a get or a delete, getRequestPut() returns an empty put, which counts as 0.
-            count += keptValues(op.hasRequestTxn() ? op.getRequestTxn() : op.getRequestPut());
+            count += countKeptValues(op.hasRequestTxn() ? op.getRequestTxn() : op.getRequestPut());
         }
         return count;
     }

@@ -6,21 +6,21 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory that one watch stream holds for a client that does not read. The stream reports
- * here each message that it queues and sends. The main store uses the defaults, and keyspaces have
- * a stricter implementation.
+ * here each message that it queues and sends. The main store uses the default methods, and
+ * keyspaces have a stricter implementation.
  *
- * <p>In every store, queued events share a quarter of the store's memory budget, and a stream that
- * can send may exceed that with one message. The defaults add no limit to this. Any thread may call
- * these methods.
+ * <p>In every store, queued events share a quarter of the store's memory budget. A stream that is
+ * able to send may exceed that quarter by one message. The default methods add no further limit.
+ * Any thread may call these methods.
  */
 public interface WatchLimiter {
     WatchLimiter UNLIMITED = new WatchLimiter() {};
 
     /**
-     * Limits the previous key-value pairs ({@code prev_kv}) that are added to a message without
-     * reserving memory for them. They may be this many times as large as the message's events.
+     * A message may include previous key-value pairs ({@code prev_kv}) without reserving memory for
+     * them, up to this multiple of the size of its events.
      */
-    int PREVIOUS_RATIO_MAX = 2;
+    int PREV_KV_RATIO_MAX = 2;
 
     /**
      * The permission from {@link #tryReserve} to queue events, with any memory that was reserved
@@ -34,15 +34,15 @@ public interface WatchLimiter {
     }
 
     /** Returns how many bytes to charge to the budget for queued events. */
-    default long chargeOf(WatchEvents events, boolean previousPairs) {
+    default long chargeOf(WatchEvents events, boolean withPrevKv) {
         return events.encodedBytes();
     }
 
     /**
-     * Asks whether events with this charge may be queued even beyond the quarter of the budget.
-     * Returns null if not. Otherwise the caller must queue them.
+     * Asks for permission to queue events although that may exceed their quarter of the memory
+     * budget. Returns null if it is denied. Otherwise the caller must queue the events.
      */
-    default @Nullable Grant tryReserve(long bytes, boolean previousPairs) {
+    default @Nullable Grant tryReserve(long bytes, boolean withPrevKv) {
         return Grant.FREE;
     }
 
@@ -57,17 +57,17 @@ public interface WatchLimiter {
 
     /**
      * Returns how many bytes the previous pairs may add to these events without waiting for memory.
-     * This is {@code usualBytes} unless the limiter lowers it.
+     * This is {@code defaultBytesMax} unless the limiter lowers it.
      */
-    default int addedBytesMax(WatchEvents events, int usualBytes) {
-        return usualBytes;
+    default int prevKvBytesMax(WatchEvents events, int defaultBytesMax) {
+        return defaultBytesMax;
     }
 
     /**
-     * Whether another response without events may be queued while {@code waiting} of them are
+     * Whether another response without events may be queued while {@code queuedCount} of them are
      * queued already.
      */
-    default boolean fitsResponse(int waiting) {
+    default boolean mayQueueResponse(int queuedCount) {
         return true;
     }
 
@@ -79,18 +79,18 @@ public interface WatchLimiter {
 
     /**
      * Call this after sending a message. If the call is then no longer ready for more, the message
-     * is charged until {@link #wasRead}.
+     * is charged until {@link #onClientRead}.
      */
     default void sent(Call call, long bytes) {}
 
-    /** Whether a message that was sent is still charged. */
+    /** Whether a sent message is still charged, because the client has not read it. */
     default boolean isStalled() {
         return false;
     }
 
     /**
-     * Whether another message may be sent after those that the client has not read yet, although
-     * the call is not ready.
+     * Whether the stream may send another message although the call is not ready, that is, before
+     * the client has read the earlier messages.
      */
     default boolean maySendAhead() {
         return false;
@@ -100,7 +100,7 @@ public interface WatchLimiter {
      * Releases the charge of {@link #sent}, once the client has read the messages. May wake other
      * streams.
      */
-    default void wasRead() {}
+    default void onClientRead() {}
 
     /** Call this when the call is over, and no more events are offered. */
     default void close() {}

@@ -1,7 +1,6 @@
 /**
- * The limits that a store sets for its clients, in addition to those that every store has. The
- * defaults are those of the main store, which accepts all that etcd accepts. The module of the
- * keyspaces has the strict rules.
+ * The limits for clients that differ from store to store. The defaults are those of the main store,
+ * which accepts all that etcd accepts. The keyspaces module supplies stricter limits for keyspaces.
  */
 @NullMarked
 package dev.plinth.server.clients.policy;

@@ -28,7 +28,7 @@ public final class SharedServices implements AutoCloseable {
     private final Log log;
     private volatile LongSupplier droppedSpans = () -> 0;
     private @Nullable AutoCloseable tracing;
-    private @Nullable Function<MethodDescriptor<?, ?>, Meter> spans;
+    private @Nullable Function<MethodDescriptor<?, ?>, Meter> tracingMeters;
     private @Nullable HttpPages console;
 
     public SharedServices(ServerConfig config, Log log) {
@@ -40,7 +40,7 @@ public final class SharedServices implements AutoCloseable {
      * Builds the services of the main store. Only the main store has the debug pages, which show
      * the whole process.
      */
-    public StoreServices ofMember(StoreServices.Store store) throws StartException {
+    public StoreServices buildForMainStore(StoreServices.Store store) throws StartException {
         ServiceContext context = store.context();
         context.measurements()
                 .metrics()
@@ -51,7 +51,7 @@ public final class SharedServices implements AutoCloseable {
         HttpPages debug =
                 new DebugEndpoints(
                         context.state().member(),
-                        config.clients().hasProfiles(),
+                        config.clients().hasProfiling(),
                         // /debug/vars shows this as the command line. The other flags are left out,
                         // because they may contain secrets.
                         List.of("etcd", "--name=" + config.identity().name()),
@@ -59,8 +59,7 @@ public final class SharedServices implements AutoCloseable {
         return build(store, List.of(debug));
     }
 
-    /** Builds the services of a keyspace. */
-    public StoreServices ofOther(StoreServices.Store store) throws StartException {
+    public StoreServices buildForKeyspace(StoreServices.Store store) throws StartException {
         return build(store, List.of());
     }
 
@@ -71,7 +70,7 @@ public final class SharedServices implements AutoCloseable {
             pages.add(console());
         }
         return new StoreServices(
-                store, config, spans(store.context().measurements().clock()), pages);
+                store, config, tracingMeters(store.context().measurements().clock()), pages);
     }
 
     private synchronized HttpPages console() throws StartException {
@@ -86,19 +85,19 @@ public final class SharedServices implements AutoCloseable {
     }
 
     /**
-     * Returns the function that gives each method a meter that traces its calls, and starts the
-     * tracing at the first use. Tracing is optional; without it, none of its classes are loaded.
+     * Returns a factory for the meters that trace a method's calls. The first call starts the
+     * tracing. Tracing is optional; without it, none of its classes are loaded.
      */
-    private synchronized Function<MethodDescriptor<?, ?>, Meter> spans(Clock clock)
+    private synchronized Function<MethodDescriptor<?, ?>, Meter> tracingMeters(Clock clock)
             throws StartException {
         TracingConfig settings = config.tracing();
         if (settings == null) {
             return _ -> Meter.NONE;
         }
-        if (spans == null) {
-            spans = openTracing(settings, clock);
+        if (tracingMeters == null) {
+            tracingMeters = openTracing(settings, clock);
         }
-        return spans;
+        return tracingMeters;
     }
 
     private Function<MethodDescriptor<?, ?>, Meter> openTracing(TracingConfig settings, Clock clock)
@@ -116,8 +115,8 @@ public final class SharedServices implements AutoCloseable {
                     "service-instance-id",
                     settings.instanceId(),
                     "sampling-rate",
-                    settings.sampledOfAMillion());
-            return opened::of;
+                    settings.samplesPerMillion());
+            return opened::meterFor;
         } catch (IllegalArgumentException e) {
             throw new StartException(
                     "--distributed-tracing-address=%s: %s"

@@ -39,7 +39,7 @@ public final class StoreServices {
      *
      * @param addedCalls the unary methods that extensions add
      * @param addedStreams the server-streaming methods that extensions add
-     * @param guard may replace the handler of each method, for gRPC and the gateway alike
+     * @param methodDecorator may replace the handler of each method, for gRPC and the gateway alike
      */
     public record Store(
             ServiceContext context,
@@ -48,10 +48,10 @@ public final class StoreServices {
                     addedCalls,
             Map<MethodDescriptor<StringValue, ?>, ServerStreamHandler.Method<StringValue>>
                     addedStreams,
-            UnaryOperator<ServedMethod> guard) {}
+            UnaryOperator<ServedMethod> methodDecorator) {}
 
     private final ServiceContext context;
-    private final CallMetrics calls;
+    private final CallMetrics callMetrics;
     private final Services services;
     private final List<ServedMethod> methods;
     private final StatusEndpoints endpoints;
@@ -60,16 +60,16 @@ public final class StoreServices {
     /**
      * Builds the services. Their periodic checks only start with {@link #startTimers}.
      *
-     * @param spans traces the calls of a method, if the configuration asks for that
-     * @param sites further HTTP pages, such as the console
+     * @param tracingMeters traces the calls of a method, if the configuration asks for that
+     * @param extraPages further HTTP pages, such as the console
      */
     public StoreServices(
             Store store,
             ServerConfig config,
-            Function<MethodDescriptor<?, ?>, Meter> spans,
-            List<HttpPages> sites) {
+            Function<MethodDescriptor<?, ?>, Meter> tracingMeters,
+            List<HttpPages> extraPages) {
         context = store.context();
-        Measurements measured = context.measurements();
+        Measurements measurements = context.measurements();
         ClientPortConfig clients = config.clients();
         int messageBytesMax = context.limits().messageBytesMax();
         services =
@@ -78,39 +78,48 @@ public final class StoreServices {
                         config.gates().isOn(Gate.STOP_GRPC_SERVICE_ON_DEFRAG),
                         store.addedCalls());
         store.addedStreams().forEach(services::addStream);
-        methods = services.methods(spans).stream().map(store.guard()).toList();
-        calls =
+        methods = services.methods(tracingMeters).stream().map(store.methodDecorator()).toList();
+        callMetrics =
                 new CallMetrics(
-                        measured.metrics(), clients.hasExtensiveMetrics(), measured.clock());
+                        measurements.metrics(),
+                        clients.hasExtensiveMetrics(),
+                        measurements.clock());
         MethodTable table =
                 new MethodTable(
                         methods,
                         config.tracing() == null
-                                ? calls::of
-                                : method -> Meter.both(calls.of(method), spans.apply(method)),
+                                ? callMetrics::meterFor
+                                : method ->
+                                        Meter.both(
+                                                callMetrics.meterFor(method),
+                                                tracingMeters.apply(method)),
                         messageBytesMax);
         endpoints =
                 new StatusEndpoints(
-                        context.state(), measured.metrics(), store.watchdog(), measured.log());
+                        context.state(),
+                        measurements.metrics(),
+                        store.watchdog(),
+                        measurements.log());
         HttpGateway gateway =
                 new HttpGateway(
                         new LocalServices(table, context.threads().timer()),
                         endpoints,
                         new HttpOptions(
                                 clients.hasGateway(),
-                                clients.origins(),
-                                clients.hosts(),
-                                clients.usesCertificates(),
+                                clients.corsOrigins(),
+                                clients.hostWhitelist(),
+                                clients.hasClientCertAuth(),
                                 messageBytesMax,
                                 context.state().policy(),
                                 context.memory()),
                         context.state().auth()::isEnabled,
-                        sites,
+                        extraPages,
                         context.threads().background(),
                         context.threads().reads());
         destination = new Destination(table, gateway);
     }
 
+    /** Where a client port sends the gRPC calls and HTTP requests for this store. */
     public Destination destination() {
         return destination;
     }
@@ -124,25 +133,30 @@ public final class StoreServices {
     }
 
     /**
-     * Waits for the running calls that will end by themselves, unlike watches. Like etcd, it gives
-     * a snapshot or a long list as long as a request may take. It gives up earlier if there is no
-     * leader, which the calls may need.
+     * Waits for the running calls to end, except for open-ended ones such as watches. As in etcd, a
+     * snapshot or a long list gets one request timeout to finish. The wait ends earlier if there is
+     * no leader, because the calls may need one.
      */
     public void awaitCalls() throws InterruptedException {
-        CountDownLatch end = calls.endOfFiniteCalls();
+        CountDownLatch end = callMetrics.endOfFiniteCalls();
         if (end.getCount() == 0) {
             return;
         }
         Log log = context.measurements().log();
         log.info("waiting for running calls to end");
-        long step = context.limits().electionTimeoutNanos();
-        long left = context.limits().requestTimeoutNanos();
-        for (; left > 0 && context.state().member().expectsLeader(); left -= step) {
-            if (end.await(Math.min(left, step), TimeUnit.NANOSECONDS)) {
+        long stepNanos = context.limits().electionTimeoutNanos();
+        long remainingNanos = context.limits().requestTimeoutNanos();
+        for (;
+                remainingNanos > 0 && context.state().member().expectsLeader();
+                remainingNanos -= stepNanos) {
+            if (end.await(Math.min(remainingNanos, stepNanos), TimeUnit.NANOSECONDS)) {
                 return;
             }
         }
-        log.info("stopped waiting for running calls", "reason", left > 0 ? "no leader" : "timeout");
+        log.info(
+                "stopped waiting for running calls",
+                "reason",
+                remainingNanos > 0 ? "no leader" : "timeout");
     }
 
     /**

@@ -55,23 +55,23 @@ public final class DebugEndpoints implements HttpPages {
             """;
 
     private final LocalMember member;
-    private final boolean isProfiling;
+    private final boolean isPprofEnabled;
     private final List<String> commandLine;
     private final Executor background;
     private @Nullable Recording recording;
 
     /**
-     * @param isProfiling whether to offer more than {@code /debug/vars}
+     * @param isPprofEnabled whether to offer more than {@code /debug/vars}
      * @param commandLine arguments of the process, without secrets
      * @param background runs slow requests
      */
     public DebugEndpoints(
             LocalMember member,
-            boolean isProfiling,
+            boolean isPprofEnabled,
             List<String> commandLine,
             Executor background) {
         this.member = member;
-        this.isProfiling = isProfiling;
+        this.isPprofEnabled = isPprofEnabled;
         this.commandLine = List.copyOf(commandLine);
         this.background = background;
     }
@@ -81,18 +81,20 @@ public final class DebugEndpoints implements HttpPages {
     public boolean handle(HttpMethod method, String path, HttpResponder response) {
         HttpRoute route = HttpRoute.of(path);
         if (route == HttpRoute.VARIABLES) {
-            respond(response, JSON, variables());
+            respond(response, JSON, variablesJson());
             return true;
         }
-        if (!isProfiling) {
+        if (!isPprofEnabled) {
             return false;
         }
         switch (route) {
             case PROFILES -> respond(response, HttpResponder.TEXT, INDEX);
             case THREADS ->
-                    inBackground(response, () -> respond(response, HttpResponder.TEXT, threads()));
+                    inBackground(
+                            response, () -> respond(response, HttpResponder.TEXT, threadDump()));
             case HEAP ->
-                    inBackground(response, () -> respond(response, HttpResponder.TEXT, heap()));
+                    inBackground(
+                            response, () -> respond(response, HttpResponder.TEXT, heapSummary()));
             case RECORDER_START, RECORDER_STOP, RECORDER_DOWNLOAD -> {
                 boolean isDownload = route == HttpRoute.RECORDER_DOWNLOAD;
                 if (method.equals(isDownload ? HttpMethod.GET : HttpMethod.POST)) {
@@ -109,8 +111,8 @@ public final class DebugEndpoints implements HttpPages {
     }
 
     /**
-     * Runs a task that sends the response on the executor. If it throws, for example because a
-     * recording cannot be stored, this responds with status 500.
+     * Runs a task on the background executor. The task sends the response. If it throws, for
+     * example because a recording cannot be stored, this method responds with status 500.
      */
     private void inBackground(HttpResponder response, Runnable task) {
         background.execute(() -> {
@@ -130,7 +132,7 @@ public final class DebugEndpoints implements HttpPages {
         response.respond(status, HttpResponder.TEXT, JsonMapping.utf8(text + "\n"));
     }
 
-    private String variables() {
+    private String variablesJson() {
         MemoryUsage heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
         StringBuilder out = new StringBuilder("{\n\"cmdline\": [");
         String separator = "";
@@ -180,7 +182,7 @@ public final class DebugEndpoints implements HttpPages {
         }
     }
 
-    private static String threads() {
+    private static String threadDump() {
         StringBuilder out = new StringBuilder(1 << 16);
         for (ThreadInfo thread :
                 ManagementFactory.getThreadMXBean()
@@ -204,7 +206,7 @@ public final class DebugEndpoints implements HttpPages {
         return out.toString();
     }
 
-    private static String heap() {
+    private static String heapSummary() {
         StringBuilder out = new StringBuilder();
         for (MemoryPoolMXBean pool : ManagementFactory.getMemoryPoolMXBeans()) {
             MemoryUsage usage = pool.getUsage();

@@ -9,13 +9,13 @@ import org.jspecify.annotations.Nullable;
 @FunctionalInterface
 public interface DiskWatchdog {
     /** Why the disk counts as stalled; null if it responds in time. */
-    @Nullable String complaint();
+    @Nullable String stallReason();
 
-    /** Returns a watchdog that reports this one's complaint, or else the other one's. */
+    /** Returns a watchdog that reports a stall if this one does, or else if the other one does. */
     default DiskWatchdog or(DiskWatchdog other) {
         return () -> {
-            String own = complaint();
-            return own != null ? own : other.complaint();
+            String own = stallReason();
+            return own != null ? own : other.stallReason();
         };
     }
 }

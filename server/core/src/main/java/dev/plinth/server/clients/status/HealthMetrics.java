@@ -13,7 +13,7 @@ import java.util.List;
 final class HealthMetrics {
     private final Counter successes;
     private final Counter failures;
-    private final Labeled<Gauge> checks;
+    private final Labeled<Gauge> lastCheckResults;
     private final Labeled<Counter> checkCounts;
     private final Labeled<Counter> scrapes;
 
@@ -25,7 +25,7 @@ final class HealthMetrics {
         failures =
                 metrics.counter(
                         "etcd_server_health_failures", "The total number of failed health checks");
-        checks =
+        lastCheckResults =
                 metrics.gauges(
                         "etcd_server_healthcheck",
                         "The result of each kind of healthcheck.",
@@ -56,22 +56,22 @@ final class HealthMetrics {
     }
 
     /** Counts a request for {@code /health} that found the member healthy. */
-    void success() {
+    void countHealthy() {
         successes.increment();
     }
 
     /** Counts a request for {@code /health} that found a problem. */
-    void failure() {
+    void countUnhealthy() {
         failures.increment();
     }
 
     /** Records the result of one check of {@code /livez} or {@code /readyz}. */
-    void checked(String type, String name, boolean isSuccess) {
-        checks.with(type, name).set(isSuccess ? 1 : 0);
+    void recordCheck(String type, String name, boolean isSuccess) {
+        lastCheckResults.with(type, name).set(isSuccess ? 1 : 0);
         checkCounts.with(type, name, isSuccess ? "success" : "error").increment();
     }
 
-    void scraped() {
+    void countScrape() {
         scrapes.with("200").increment();
     }
 }

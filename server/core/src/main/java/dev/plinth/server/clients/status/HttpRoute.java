@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * All paths of the client port outside the API, and who may use them. Requests are dispatched
- * through this table, so paths that are not in it do not work. {@code Route.with} names the flag
- * that switches a path on.
+ * through this table, so paths that are not in it do not work. {@code Route.enabledBy} names the
+ * flag that switches a path on.
  */
 public enum HttpRoute {
     /** Whether the member is healthy, as queried by etcd's own tools. */
@@ -23,21 +23,21 @@ public enum HttpRoute {
     VERSION(Route.to(Access.ANYBODY, "/version")),
     /** The variables that etcd exports. */
     VARIABLES(Route.to(Access.ANYBODY, "/debug/vars")),
-    /** A list of the following paths. */
-    PROFILES(Route.with("enable-pprof", Access.ANYBODY, "/debug/pprof", "/debug/pprof/")),
+    /** An index page that lists the debug paths below. */
+    PROFILES(Route.enabledBy("enable-pprof", Access.ANYBODY, "/debug/pprof", "/debug/pprof/")),
     /** The stacks of all threads. */
-    THREADS(Route.with("enable-pprof", Access.ANYBODY, "/debug/threads")),
+    THREADS(Route.enabledBy("enable-pprof", Access.ANYBODY, "/debug/threads")),
     /** A summary of what fills the heap. */
-    HEAP(Route.with("enable-pprof", Access.ANYBODY, "/debug/heap")),
+    HEAP(Route.enabledBy("enable-pprof", Access.ANYBODY, "/debug/heap")),
     /** Starts a flight recording. */
-    RECORDER_START(Route.with("enable-pprof", Access.ANYBODY, "/debug/flight-recorder/start")),
+    RECORDER_START(Route.enabledBy("enable-pprof", Access.ANYBODY, "/debug/flight-recorder/start")),
     /** Stops the recording. */
-    RECORDER_STOP(Route.with("enable-pprof", Access.ANYBODY, "/debug/flight-recorder/stop")),
+    RECORDER_STOP(Route.enabledBy("enable-pprof", Access.ANYBODY, "/debug/flight-recorder/stop")),
     /** Downloads the recording. */
     RECORDER_DOWNLOAD(
-            Route.with("enable-pprof", Access.ANYBODY, "/debug/flight-recorder/download")),
+            Route.enabledBy("enable-pprof", Access.ANYBODY, "/debug/flight-recorder/download")),
     /** The files of the console. The page itself requests its data with its user's token. */
-    CONSOLE(Route.with("enable-console", Access.ANYBODY, "/console", "/console/*"));
+    CONSOLE(Route.enabledBy("enable-console", Access.ANYBODY, "/console", "/console/*"));
 
     private static final List<HttpRoute> ALL = List.of(values());
 
@@ -65,9 +65,9 @@ public enum HttpRoute {
 
     /** The route for a request's path; null if there is none. */
     public static @Nullable HttpRoute of(String path) {
-        for (HttpRoute one : ALL) {
-            if (one.route.matches(path)) {
-                return one;
+        for (HttpRoute candidate : ALL) {
+            if (candidate.route.matches(path)) {
+                return candidate;
             }
         }
         return null;

@@ -21,8 +21,8 @@ public final class MetricsHttp implements DispatchedHttp {
      * Gets each request before the member's own endpoints do, and may answer it. It must not block.
      */
     @FunctionalInterface
-    public interface Screen {
-        Screen NONE = (_, _, _, _) -> false;
+    public interface Interceptor {
+        Interceptor NONE = (_, _, _, _) -> false;
 
         /**
          * Responds and returns true, or returns false to leave the request to the member's own
@@ -36,12 +36,11 @@ public final class MetricsHttp implements DispatchedHttp {
     }
 
     private final StatusEndpoints endpoints;
-    private final Screen screen;
+    private final Interceptor interceptor;
 
-    /** Offers the given endpoints. */
-    public MetricsHttp(StatusEndpoints endpoints, Screen screen) {
+    public MetricsHttp(StatusEndpoints endpoints, Interceptor interceptor) {
         this.endpoints = endpoints;
-        this.screen = screen;
+        this.interceptor = interceptor;
     }
 
     @Override
@@ -52,8 +51,8 @@ public final class MetricsHttp implements DispatchedHttp {
             @Nullable RemoteIdentity identity) {
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
         // Each of these two calls returns true if it has sent the response.
-        if (CleanPath.redirects(request.method(), uri, response)
-                || screen.handle(request, uri, response, identity)) {
+        if (CleanPath.redirectIfUnclean(request.method(), uri, response)
+                || interceptor.handle(request, uri, response, identity)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         HttpRoute route = HttpRoute.of(uri.path());

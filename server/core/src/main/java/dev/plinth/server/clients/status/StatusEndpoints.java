@@ -59,9 +59,9 @@ public final class StatusEndpoints {
     private static final String DISK_STALL = "disk_stall";
 
     /**
-     * The check that the store lacks neither space nor memory. It only runs if its path is
-     * requested, because a member that is not ready gets no clients, who could then neither read
-     * nor make room.
+     * The check that the store has enough space and memory. It only runs if its path is requested.
+     * As a part of {@code /readyz}, it would keep clients away from the member, so they could
+     * neither read nor make room.
      */
     private static final String ROOM = "room";
 
@@ -75,9 +75,9 @@ public final class StatusEndpoints {
     private static final String WARM = "warm";
 
     /**
-     * The check that the member is warm, or that no warm voter could serve instead. It runs if the
-     * request has a query parameter of this name, which older releases ignore. It also runs while
-     * clients have to wait for the warm-up.
+     * The check that fails while this member is still warming up, if a voter that has finished its
+     * warm-up could serve instead. It runs if the request has a query parameter of this name, which
+     * older releases ignore. It also runs while clients have to wait for the warm-up.
      */
     private static final String PREFER_WARM = "prefer_warm";
 
@@ -104,13 +104,14 @@ public final class StatusEndpoints {
      * these reads time out like writes. In Plinth they would succeed, but clients should still use
      * another member.
      */
-    private static final String STALLED = ErrorMapping.text(RefusedException.of(EtcdError.TIMEOUT));
+    private static final String DISK_STALL_ERROR =
+            ErrorMapping.text(RefusedException.of(EtcdError.TIMEOUT));
 
     private final MemberState state;
     private final LocalMember member;
     private final Metrics metrics;
     private final DiskWatchdog watchdog;
-    private final HealthMetrics health;
+    private final HealthMetrics healthMetrics;
     private final Log log;
     private volatile UnaryOperator<String> metricsFilter = UnaryOperator.identity();
     private volatile BooleanSupplier clientsAwaitWarmUp = () -> false;
@@ -120,9 +121,9 @@ public final class StatusEndpoints {
         this.state = state;
         this.member = state.member();
         this.metrics = metrics;
-        // state.others() stands for the keyspaces beside this store.
-        this.watchdog = watchdog.or(state.others()::diskStall);
-        this.health = new HealthMetrics(metrics);
+        // The writes of this member's keyspaces can reveal a stalled disk too.
+        this.watchdog = watchdog.or(state.otherStores()::diskStall);
+        this.healthMetrics = new HealthMetrics(metrics);
     }
 
     /** Whether {@code /version} reports this version. */
@@ -139,7 +140,7 @@ public final class StatusEndpoints {
      * Sets the test of whether the client ports are waiting for the warm-up. While they are, {@code
      * /health} fails, and {@code /readyz} includes the check {@code prefer_warm}.
      */
-    public void failWhile(BooleanSupplier waitsForWarmUp) {
+    public void setClientsAwaitWarmUp(BooleanSupplier waitsForWarmUp) {
         clientsAwaitWarmUp = waitsForWarmUp;
     }
 
@@ -152,20 +153,20 @@ public final class StatusEndpoints {
         String path = uri.path();
         HttpRoute route = HttpRoute.of(path);
         switch (route) {
-            case HEALTH -> onlyGet(method, response, () -> health(uri.parameters(), response));
-            case VERSION -> onlyGet(method, response, () -> version(response));
-            case METRICS -> metrics(uri.parameters(), headers, response);
+            case HEALTH -> onlyGet(method, response, () -> serveHealth(uri.parameters(), response));
+            case VERSION -> onlyGet(method, response, () -> serveVersion(response));
+            case METRICS -> serveMetrics(uri.parameters(), headers, response);
             case LIVEZ, READYZ -> {
-                List<String> checks = checks(path, uri.parameters());
+                List<String> checks = requestedChecks(path, uri.parameters());
                 if (checks == null) {
                     return false;
                 }
-                String type = route == HttpRoute.LIVEZ ? "livez" : "readyz";
+                String endpointName = route == HttpRoute.LIVEZ ? "livez" : "readyz";
 
                 onlyGet(
                         method,
                         response,
-                        () -> run(type, checks, path, uri.parameters(), response));
+                        () -> runChecks(endpointName, checks, path, uri.parameters(), response));
             }
             case null, default -> {
                 return false;
@@ -184,7 +185,7 @@ public final class StatusEndpoints {
                 response, HttpResponseStatus.METHOD_NOT_ALLOWED, "Method Not Allowed\n");
     }
 
-    private void health(Map<String, List<String>> parameters, HttpResponder response) {
+    private void serveHealth(Map<String, List<String>> parameters, HttpResponder response) {
         List<String> excluded = parameters.getOrDefault("exclude", List.of());
         boolean serializable =
                 parameters.getOrDefault("serializable", List.of("")).getFirst().equals("true");
@@ -198,18 +199,18 @@ public final class StatusEndpoints {
                                 + Long.toUnsignedString(alarm.getMemberID())
                                 + " alarm:"
                                 + name);
-                unhealthy(response, "ALARM " + name);
+                respondUnhealthy(response, "ALARM " + name);
                 return;
             }
         }
         // A damaged member skips this test, so that the probe below reports the damage instead.
         if (!serializable && !member.expectsLeader() && member.damage() == null) {
             log.warn("serving /health false; no leader");
-            unhealthy(response, "RAFT NO LEADER");
+            respondUnhealthy(response, "RAFT NO LEADER");
             return;
         }
         if (!serializable && clientsAwaitWarmUp.getAsBoolean()) {
-            unhealthy(response, "WARMING UP");
+            respondUnhealthy(response, "WARMING UP");
             return;
         }
         // Liveness probes send serializable=true or exclude=NOSPACE. A shortage of space or memory
@@ -217,23 +218,23 @@ public final class StatusEndpoints {
         String shortage =
                 serializable || excluded.contains(AlarmType.NOSPACE.name())
                         ? null
-                        : describe(Obstacle.failingHealth(state));
+                        : describe(Obstacle.thatFailHealthCheck(state));
         if (shortage != null) {
-            unhealthy(response, "NO ROOM: " + shortage);
+            respondUnhealthy(response, "NO ROOM: " + shortage);
             return;
         }
-        probe(
+        probeRead(
                 serializable,
                 failure -> {
                     if (failure == null) {
-                        health.success();
+                        healthMetrics.countHealthy();
                         response.respond(
                                 HttpResponseStatus.OK,
                                 HttpResponder.TEXT,
                                 JsonMapping.utf8("{\"health\":\"true\",\"reason\":\"\"}"));
                     } else {
                         log.warn("serving /health false; Range fails", "error", failure);
-                        unhealthy(response, "RANGE ERROR:" + failure);
+                        respondUnhealthy(response, "RANGE ERROR:" + failure);
                     }
                 });
     }
@@ -242,8 +243,8 @@ public final class StatusEndpoints {
      * Counts and logs a failure of {@code /health}, and responds with status 503. As in etcd, this
      * response ends with a line break, and that of a healthy member does not.
      */
-    private void unhealthy(HttpResponder response, String reason) {
-        health.failure();
+    private void respondUnhealthy(HttpResponder response, String reason) {
+        healthMetrics.countUnhealthy();
         String output = "{\"health\":\"false\",\"reason\":" + JsonStrings.quote(reason) + "}";
         log.warn(
                 "/health error",
@@ -254,30 +255,30 @@ public final class StatusEndpoints {
         HttpConnection.refuse(response, HttpResponseStatus.SERVICE_UNAVAILABLE, output + "\n");
     }
 
-    private static @Nullable String describe(List<Obstacle> all) {
-        return all.isEmpty()
+    private static @Nullable String describe(List<Obstacle> obstacles) {
+        return obstacles.isEmpty()
                 ? null
-                : all.stream().map(Obstacle::text).collect(Collectors.joining("; "));
+                : obstacles.stream().map(Obstacle::text).collect(Collectors.joining("; "));
     }
 
     private @Nullable String keyspaceTrouble() {
-        int troubled = state.others().troubled();
+        int troubled = state.otherStores().refusingCount();
         return troubled == 0
                 ? null
                 : troubled
                         + " of "
-                        + state.others().count()
+                        + state.otherStores().count()
                         + " refuse calls on this member; see plinth ctl keyspace status";
     }
 
     /** Tries a read, and passes null to {@code result} if it succeeds, otherwise the error. */
-    private void probe(boolean serializable, Consumer<@Nullable String> result) {
+    private void probeRead(boolean serializable, Consumer<@Nullable String> result) {
         if (serializable) {
-            result.accept(read());
+            result.accept(localReadError());
             return;
         }
-        if (watchdog.complaint() != null) {
-            result.accept(STALLED);
+        if (watchdog.stallReason() != null) {
+            result.accept(DISK_STALL_ERROR);
             return;
         }
         if (member.damage() != null) {
@@ -287,12 +288,12 @@ public final class StatusEndpoints {
         }
         member.readBarrier(
                 BarrierCallback.of(
-                        () -> result.accept(read()),
+                        () -> result.accept(localReadError()),
                         reason -> result.accept(ErrorMapping.text(reason))));
     }
 
     /** Reads from the local store. Returns null on success, and otherwise the error's message. */
-    private @Nullable String read() {
+    private @Nullable String localReadError() {
         try (ReadView view = state.store().read()) {
             view.range(PROBE);
             return null;
@@ -301,7 +302,7 @@ public final class StatusEndpoints {
         }
     }
 
-    private void version(HttpResponder response) {
+    private void serveVersion(HttpResponder response) {
         String text =
                 "{\"etcdserver\":"
                         + JsonStrings.quote(member.serverVersion())
@@ -319,22 +320,25 @@ public final class StatusEndpoints {
         response.respond(HttpResponseStatus.OK, "application/json", JsonMapping.utf8(text));
     }
 
-    private void metrics(
+    private void serveMetrics(
             Map<String, List<String>> parameters, HttpHeaders headers, HttpResponder response) {
-        health.scraped();
-        ExpositionFormat form =
-                ExpositionFormat.asked(parameters.getOrDefault("format", List.of()));
-        byte[] text = JsonMapping.utf8(metricsFilter.apply(form.write(metrics)));
+        healthMetrics.countScrape();
+        ExpositionFormat format =
+                ExpositionFormat.fromQueryParameter(parameters.getOrDefault("format", List.of()));
+        byte[] text = JsonMapping.utf8(metricsFilter.apply(format.write(metrics)));
         boolean isCompressed = GzipBody.isAccepted(headers);
         if (isCompressed) {
             response.header("Content-Encoding", "gzip");
         }
         response.respond(
-                HttpResponseStatus.OK, form.contentType(), isCompressed ? GzipBody.of(text) : text);
+                HttpResponseStatus.OK,
+                format.contentType(),
+                isCompressed ? GzipBody.compress(text) : text);
     }
 
     /** The checks that a path asks for; null if it names an unknown one. */
-    private @Nullable List<String> checks(String path, Map<String, List<String>> parameters) {
+    private @Nullable List<String> requestedChecks(
+            String path, Map<String, List<String>> parameters) {
         List<String> all;
         String rest;
         if (path.startsWith(LIVEZ)) {
@@ -366,16 +370,17 @@ public final class StatusEndpoints {
      * Runs the checks of {@code /livez} or {@code /readyz} that the request has not excluded, and
      * responds.
      */
-    private void run(
-            String type,
+    private void runChecks(
+            String endpointName,
             List<String> checks,
             String path,
             Map<String, List<String>> parameters,
             HttpResponder response) {
-        // A check that the path names cannot be excluded. The 2 counts the slashes around the type,
-        // as in "/livez/".
-        boolean isNamed = path.length() > type.length() + 2;
-        List<String> excluded = isNamed ? List.of() : parameters.getOrDefault("exclude", List.of());
+        // A check that the path names cannot be excluded. The 2 counts the slashes around the
+        // endpoint's name, as in "/livez/".
+        boolean pathNamesCheck = path.length() > endpointName.length() + 2;
+        List<String> excluded =
+                pathNamesCheck ? List.of() : parameters.getOrDefault("exclude", List.of());
         List<String> wanted = checks.stream().filter(check -> !excluded.contains(check)).toList();
         List<String> unknown =
                 excluded.stream()
@@ -392,32 +397,35 @@ public final class StatusEndpoints {
         Report report = new Report(path, wanted, verbose, response);
         // Count the keyspaces only for a verbose request. That takes a lock, for which an
         // orchestrator's probe must not wait.
-        if (verbose && !isNamed && path.startsWith(READYZ) && state.others().count() > 0) {
-            report.note("[+]" + KEYSPACES + " excluded: see " + READYZ + "/" + KEYSPACES + "\n");
+        if (verbose
+                && !pathNamesCheck
+                && path.startsWith(READYZ)
+                && state.otherStores().count() > 0) {
+            report.addLine("[+]" + KEYSPACES + " excluded: see " + READYZ + "/" + KEYSPACES + "\n");
         }
         if (wanted.isEmpty()) {
             report.send();
         }
         for (String check : wanted) {
-            start(
+            startCheck(
                     check,
                     failure -> {
-                        health.checked(type, check, failure == null);
-                        report.add(check, failure);
+                        healthMetrics.recordCheck(endpointName, check, failure == null);
+                        report.addResult(check, failure);
                     });
         }
     }
 
-    private void start(String check, Consumer<@Nullable String> result) {
+    private void startCheck(String check, Consumer<@Nullable String> result) {
         switch (check) {
-            case "serializable_read" -> probe(/* serializable= */ true, result);
-            case "linearizable_read" -> probe(/* serializable= */ false, result);
+            case "serializable_read" -> probeRead(/* serializable= */ true, result);
+            case "linearizable_read" -> probeRead(/* serializable= */ false, result);
             case "data_corruption" ->
                     result.accept(
                             state.alarms().isActive(AlarmType.CORRUPT)
                                     ? "alarm activated: CORRUPT"
                                     : null);
-            case DISK_STALL -> result.accept(watchdog.complaint());
+            case DISK_STALL -> result.accept(watchdog.stallReason());
             case ROOM ->
                     result.accept(
                             state.alarms().isActive(AlarmType.NOSPACE)
@@ -445,7 +453,7 @@ public final class StatusEndpoints {
     private final class Report {
         private final String path;
         private final List<String> lines = new ArrayList<>();
-        private final AtomicInteger missing;
+        private final AtomicInteger pendingChecks;
         private final boolean verbose;
         private final HttpResponder response;
         private boolean failed;
@@ -454,43 +462,43 @@ public final class StatusEndpoints {
          * Whether a failure must be logged. A running warm-up is not logged, because every start
          * has one.
          */
-        private boolean isError;
+        private boolean hasFailureToLog;
 
         Report(String path, List<String> checks, boolean verbose, HttpResponder response) {
             this.path = path;
-            this.missing = new AtomicInteger(checks.size());
+            this.pendingChecks = new AtomicInteger(checks.size());
             this.verbose = verbose;
             this.response = response;
         }
 
-        void note(String line) {
+        void addLine(String line) {
             synchronized (lines) {
                 lines.add(line);
             }
         }
 
-        void add(String check, @Nullable String failure) {
+        void addResult(String check, @Nullable String failure) {
             synchronized (lines) {
                 failed |= failure != null;
-                isError |= failure != null && !failure.equals(WARMING_UP);
+                hasFailureToLog |= failure != null && !failure.equals(WARMING_UP);
                 lines.add(
                         failure == null
                                 ? "[+]" + check + " ok\n"
                                 : "[-]" + check + " failed: " + failure + "\n");
             }
-            if (missing.decrementAndGet() == 0) {
+            if (pendingChecks.decrementAndGet() == 0) {
                 send();
             }
         }
 
         void send() {
             String text;
-            boolean bad;
+            boolean hasFailed;
             boolean mustLog;
             synchronized (lines) {
-                bad = failed;
-                mustLog = isError;
-                text = bad || verbose ? String.join("", lines) : "";
+                hasFailed = failed;
+                mustLog = hasFailureToLog;
+                text = hasFailed || verbose ? String.join("", lines) : "";
             }
             if (mustLog) {
                 log.error(
@@ -504,9 +512,9 @@ public final class StatusEndpoints {
             }
             response.header("X-Content-Type-Options", "nosniff");
             response.respond(
-                    bad ? HttpResponseStatus.SERVICE_UNAVAILABLE : HttpResponseStatus.OK,
+                    hasFailed ? HttpResponseStatus.SERVICE_UNAVAILABLE : HttpResponseStatus.OK,
                     HttpResponder.TEXT,
-                    JsonMapping.utf8(text + (bad ? "\n" : "ok\n")));
+                    JsonMapping.utf8(text + (hasFailed ? "\n" : "ok\n")));
         }
     }
 }

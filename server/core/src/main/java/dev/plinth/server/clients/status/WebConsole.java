@@ -18,7 +18,7 @@ import java.util.Map;
 public final class WebConsole implements HttpPages {
     private record Asset(String type, byte[] content) {}
 
-    private static final String POLICY =
+    private static final String CONTENT_SECURITY_POLICY =
             "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self';"
                     + " img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -72,7 +72,7 @@ public final class WebConsole implements HttpPages {
         if (asset == null || !method.equals(HttpMethod.GET)) {
             return false;
         }
-        response.header("Content-Security-Policy", POLICY);
+        response.header("Content-Security-Policy", CONTENT_SECURITY_POLICY);
         response.header("X-Content-Type-Options", "nosniff");
         response.header("Referrer-Policy", "no-referrer");
         response.header("Cache-Control", "no-store");

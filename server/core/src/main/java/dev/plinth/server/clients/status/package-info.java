@@ -1,4 +1,7 @@
-/** The pages beside the API: health, version, metrics, diagnostics and the console. */
+/**
+ * The HTTP endpoints that are not part of the gRPC or JSON API: health, version, metrics,
+ * diagnostics and the console.
+ */
 @NullMarked
 package dev.plinth.server.clients.status;
 

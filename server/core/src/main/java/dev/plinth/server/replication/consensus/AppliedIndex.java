@@ -17,11 +17,11 @@ import java.util.PriorityQueue;
  * a lock.
  */
 final class AppliedIndex {
-    private record Waiting(
-            long index, long deadlineNanos, EtcdError onLate, BarrierCallback barrier) {}
+    private record Waiter(
+            long index, long deadlineNanos, EtcdError timeoutError, BarrierCallback barrier) {}
 
-    private final PriorityQueue<Waiting> waiting =
-            new PriorityQueue<>(Comparator.comparingLong(Waiting::index));
+    private final PriorityQueue<Waiter> waiting =
+            new PriorityQueue<>(Comparator.comparingLong(Waiter::index));
     private volatile long applied;
     private volatile int waitingCount;
 
@@ -30,7 +30,7 @@ final class AppliedIndex {
     }
 
     /** Sets the initial index, before anyone waits. */
-    void start(long index) {
+    void initialize(long index) {
         applied = index;
     }
 
@@ -39,7 +39,7 @@ final class AppliedIndex {
      * call this.
      */
     void advance(long index) {
-        RaftLoop.requireOrder("the applied index", applied, index);
+        RaftLoop.requireNotDecreased("the applied index", applied, index);
         applied = index;
         // We read the count after writing the index. A new waiter does it in the opposite order, so
         // one of us always sees the other.
@@ -48,7 +48,7 @@ final class AppliedIndex {
         }
         List<BarrierCallback> passing = new ArrayList<>();
         synchronized (waiting) {
-            for (Waiting first = waiting.peek();
+            for (Waiter first = waiting.peek();
                     first != null && first.index() <= index;
                     first = waiting.peek()) {
                 passing.add(waiting.remove().barrier());
@@ -61,18 +61,20 @@ final class AppliedIndex {
     /**
      * Calls the callback once the index is reached, which may be immediately.
      *
-     * @param onLate the error with which the callback fails if the deadline passes first
+     * @param timeoutError the error with which the callback fails if the deadline passes first
      */
-    void await(long index, long deadlineNanos, EtcdError onLate, BarrierCallback barrier) {
+    void whenReached(
+            long index, long deadlineNanos, EtcdError timeoutError, BarrierCallback barrier) {
         if (applied >= index) {
             barrier.passed();
             return;
         }
-        Waiting added = new Waiting(index, deadlineNanos, onLate, barrier);
+        Waiter added = new Waiter(index, deadlineNanos, timeoutError, barrier);
         boolean isReached;
         synchronized (waiting) {
             waiting.add(added);
-            // From here on, advance() sees the waiter. The index may have passed it just before.
+            // Once the count is written, advance() sees this waiter. But the index may have been
+            // reached just before, so check it again.
             waitingCount = waiting.size();
             isReached = applied >= index && waiting.remove(added);
             waitingCount = waiting.size();
@@ -91,27 +93,27 @@ final class AppliedIndex {
         if (waitingCount == 0) {
             return;
         }
-        List<Waiting> late = new ArrayList<>();
+        List<Waiter> late = new ArrayList<>();
         synchronized (waiting) {
-            for (Iterator<Waiting> all = waiting.iterator(); all.hasNext(); ) {
-                Waiting one = all.next();
-                if (one.deadlineNanos() - nowNanos <= 0) {
-                    late.add(one);
+            for (Iterator<Waiter> all = waiting.iterator(); all.hasNext(); ) {
+                Waiter waiter = all.next();
+                if (waiter.deadlineNanos() - nowNanos <= 0) {
+                    late.add(waiter);
                     all.remove();
                 }
             }
             waitingCount = waiting.size();
         }
-        late.forEach(one -> one.barrier().failed(RefusedException.of(one.onLate())));
+        late.forEach(waiter -> waiter.barrier().failed(RefusedException.of(waiter.timeoutError())));
     }
 
     void failAll(RefusedException reason) {
-        List<Waiting> all;
+        List<Waiter> all;
         synchronized (waiting) {
             all = List.copyOf(waiting);
             waiting.clear();
             waitingCount = 0;
         }
-        all.forEach(one -> one.barrier().failed(reason));
+        all.forEach(waiter -> waiter.barrier().failed(reason));
     }
 }

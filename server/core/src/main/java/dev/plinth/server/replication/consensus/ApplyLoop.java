@@ -83,11 +83,11 @@ public final class ApplyLoop implements Agent {
         void apply(byte[] data, int offset, int length, boolean isNewer);
     }
 
-    private record Install(Snapshot snapshot, Runnable done) {}
+    private record PendingInstall(Snapshot snapshot, Runnable done) {}
 
     private final SnapshotInstaller installer;
     private final Membership membership;
-    private final AppliedIndex applied;
+    private final AppliedIndex appliedIndex;
     private final Log log;
     private final RaftInbox inbox;
 
@@ -95,23 +95,23 @@ public final class ApplyLoop implements Agent {
     private final LongConsumer onBatch;
 
     /**
-     * Decides what an inline turn may apply. It is null, which forbids inline turns, if any entry
-     * may make a checkpoint due: an inline turn must not wait for one.
+     * Decides what an inline turn may apply; null forbids inline turns. They are forbidden if every
+     * entry could trigger a checkpoint, because an inline turn must not wait for one.
      */
     private final @Nullable InlineApplyLimits inlineLimits;
 
     /**
      * The batches of committed entries. An empty list marks the place of the snapshot in {@link
-     * #install}. The log writer hands over only one snapshot at a time.
+     * #pendingInstall}. The log writer hands over only one snapshot at a time.
      */
     private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
 
-    private volatile @Nullable Install install;
+    private volatile @Nullable PendingInstall pendingInstall;
 
     /** The task that {@link #runBetweenEntries} has left for the next turn. */
     private final AtomicReference<@Nullable Runnable> pendingTask = new AtomicReference<>();
 
-    private final MemberChanges changes;
+    private final MemberChanges memberChanges;
 
     /**
      * The cluster's state after each entry that has changed it, by that entry's index. Snapshots at
@@ -120,9 +120,10 @@ public final class ApplyLoop implements Agent {
     private final ConcurrentSkipListMap<Long, ClusterView> views = new ConcurrentSkipListMap<>();
 
     /**
-     * The terms of all entries since the one that the database contained at the start, by the first
-     * index of each term. They are kept here because the in-memory log may drop an entry before the
-     * database is durable up to it.
+     * Maps an entry's index to its term, with one key for each term: the first index of that term
+     * seen here. It covers the entries applied since the member's start, and the last entry before
+     * that. The terms are kept here because the in-memory log may drop an entry before the database
+     * is durable up to it.
      */
     private final ConcurrentSkipListMap<Long, Long> terms = new ConcurrentSkipListMap<>();
 
@@ -136,31 +137,31 @@ public final class ApplyLoop implements Agent {
     private long appliedBytes;
     private volatile long appliedTerm;
     private volatile boolean isStalled;
-    private volatile boolean isSnapshotWaiting;
+    private volatile boolean hasSnapshotAfterStall;
 
     ApplyLoop(
             Backend backend,
             Membership membership,
-            AppliedIndex applied,
+            AppliedIndex appliedIndex,
             RaftInbox inbox,
             @Nullable InlineApplyLimits inlineLimits,
-            MemberChanges changes,
+            MemberChanges memberChanges,
             SnapshotInstaller installer,
             LongConsumer onBatch,
             Log log) {
         this.backend = backend;
         this.inbox = inbox;
         this.inlineLimits = inlineLimits;
-        this.changes = changes;
+        this.memberChanges = memberChanges;
         this.installer = installer;
         this.membership = membership;
-        this.applied = applied;
+        this.appliedIndex = appliedIndex;
         this.onBatch = onBatch;
         this.log = log;
         this.lastView = membership.view();
-        views.put(applied.get(), lastView);
+        views.put(appliedIndex.get(), lastView);
         if (backend.consistentTerm() > 0) {
-            terms.put(applied.get(), backend.consistentTerm());
+            terms.put(appliedIndex.get(), backend.consistentTerm());
         }
     }
 
@@ -173,15 +174,15 @@ public final class ApplyLoop implements Agent {
     /**
      * Sets what executes entries. Call this before handing over any work.
      *
-     * @param newRelease completes the waiters whose results the applier has held back
+     * @param newReleaseResponses completes the waiters whose results the applier has held back
      */
-    void applyWith(EntryApplier newApplier, Runnable newRelease) {
+    void applyWith(EntryApplier newApplier, Runnable newReleaseResponses) {
         applier = newApplier;
-        releaseResponses = newRelease;
+        releaseResponses = newReleaseResponses;
     }
 
     /** Sets the listener. Call this before handing over any work. */
-    void onEvents(Events newEvents) {
+    void setListener(Events newEvents) {
         events = newEvents;
     }
 
@@ -189,7 +190,7 @@ public final class ApplyLoop implements Agent {
      * Hands over committed entries. This wakes nobody, so the raft loop must then arrange a turn
      * through the {@link #waker}.
      */
-    void apply(List<Entry> entries) {
+    void enqueue(List<Entry> entries) {
         if (!queue.offer(entries)) {
             throw new IllegalStateException("the apply loop's queue is full: " + queue.size());
         }
@@ -197,8 +198,8 @@ public final class ApplyLoop implements Agent {
 
     /** Replaces the state with a leader's snapshot, after all work that was handed over earlier. */
     void install(Snapshot snapshot, Runnable done) {
-        install = new Install(snapshot, done);
-        apply(List.of());
+        pendingInstall = new PendingInstall(snapshot, done);
+        enqueue(List.of());
         waker.wake();
     }
 
@@ -237,8 +238,8 @@ public final class ApplyLoop implements Agent {
      * Whether a leader's snapshot has arrived after a stall. The next start installs it. Any
      * thread.
      */
-    public boolean isSnapshotWaiting() {
-        return isSnapshotWaiting;
+    public boolean hasSnapshotAfterStall() {
+        return hasSnapshotAfterStall;
     }
 
     /** The cluster's state after the entry with this index. Any thread. */
@@ -275,10 +276,10 @@ public final class ApplyLoop implements Agent {
     }
 
     /** Keeps the last value at or below the index, because it still holds at that index. */
-    private static void forgetBelow(long index, ConcurrentSkipListMap<Long, ?> facts) {
-        Long floor = facts.floorKey(index);
+    private static void forgetBelow(long index, ConcurrentSkipListMap<Long, ?> byIndex) {
+        Long floor = byIndex.floorKey(index);
         if (floor != null) {
-            facts.headMap(floor).clear();
+            byIndex.headMap(floor).clear();
         }
     }
 
@@ -298,7 +299,7 @@ public final class ApplyLoop implements Agent {
      */
     @Override
     public boolean hasLongWork() {
-        return install != null;
+        return pendingInstall != null;
     }
 
     /**
@@ -316,8 +317,8 @@ public final class ApplyLoop implements Agent {
             }
             var _ = queue.poll();
             done += applyAll(next, /* isInline= */ true);
-            events().appliedInline(applied.get());
-            inlineLimits.applied();
+            events().appliedInline(appliedIndex.get());
+            inlineLimits.chargeTime();
         }
         if (!queue.isEmpty() || pendingTask.get() != null) {
             waker.wake();
@@ -328,8 +329,8 @@ public final class ApplyLoop implements Agent {
     @Override
     public int doWork() {
         int done = 0;
-        // Work that arrives in the meantime is for the next turn. Otherwise a busy loop would never
-        // get to the end of this one, where the log in memory is trimmed.
+        // Leave work that arrives in the meantime for the next turn. Otherwise a busy loop would
+        // never reach the end of this turn, where the log in memory is trimmed.
         for (int left = queue.size(); left > 0; left--) {
             List<Entry> entries = queue.poll();
             if (entries == null) {
@@ -337,11 +338,11 @@ public final class ApplyLoop implements Agent {
             }
             if (isStalled) {
                 // Drop the work. An empty list stands for a snapshot.
-                isSnapshotWaiting = isSnapshotWaiting || entries.isEmpty();
+                hasSnapshotAfterStall = hasSnapshotAfterStall || entries.isEmpty();
             } else if (entries.isEmpty()) {
-                Install waiting = connected(install);
+                PendingInstall waiting = requireSet(pendingInstall);
                 restore(waiting.snapshot());
-                install = null;
+                pendingInstall = null;
                 waiting.done().run();
                 done++;
             } else {
@@ -350,7 +351,7 @@ public final class ApplyLoop implements Agent {
         }
         if (done > 0 && !isStalled) {
             try {
-                events().batchApplied(applied.get());
+                events().batchApplied(appliedIndex.get());
             } catch (DatabaseException.Corrupted e) {
                 stall(e);
             }
@@ -390,7 +391,7 @@ public final class ApplyLoop implements Agent {
         releaseResponses.run();
         advanceApplied(entries.getLast().index());
         inbox.applied(entries);
-        changes.batchApplied();
+        memberChanges.onBatchApplied();
         return entries.size();
     }
 
@@ -409,7 +410,7 @@ public final class ApplyLoop implements Agent {
                 "entry %d was applied, and entry %d is the last committed one",
                 index,
                 committed);
-        applied.advance(index);
+        appliedIndex.advance(index);
     }
 
     private void restore(Snapshot snapshot) {
@@ -434,7 +435,7 @@ public final class ApplyLoop implements Agent {
         terms.clear();
         terms.put(index, snapshot.term());
         advanceApplied(index);
-        changes.restored(view.confState());
+        memberChanges.onRestored(view.confState());
         events().restored(snapshot, installed, view);
     }
 
@@ -515,14 +516,14 @@ public final class ApplyLoop implements Agent {
         }
         RefusedException refusal = membership.validate(change);
         if (refusal != null) {
-            changes.rejected(entry.index(), change, refusal);
+            memberChanges.onRejected(entry.index(), change, refusal);
             return;
         }
         membership.apply(change);
         ClusterView view = membership.view();
         events().membersChanged(change, view);
-        changes.applied(entry.index(), change, view, events()::removalDurable);
-        log.quietAmongMany()
+        memberChanges.onApplied(entry.index(), change, view, events()::removalDurable);
+        log.infoAsDebugIfScoped()
                 .info(
                         "applied a configuration change through raft",
                         "local-member-id",
@@ -534,19 +535,19 @@ public final class ApplyLoop implements Agent {
     }
 
     private EntryApplier applier() {
-        return connected(applier);
+        return requireSet(applier);
     }
 
     private RaftLoop raft() {
-        return connected(raft);
+        return requireSet(raft);
     }
 
     private Events events() {
-        return connected(events);
+        return requireSet(events);
     }
 
     /** Returns a part that is set after construction, and fails if it is still null. */
-    private static <T> T connected(@Nullable T part) {
+    private static <T> T requireSet(@Nullable T part) {
         if (part == null) {
             throw new IllegalStateException("not connected");
         }

@@ -17,8 +17,9 @@ import java.util.SortedMap;
 final class CatchUpRetention {
     /**
      * After this many checks without a response, the leader no longer keeps entries for a follower.
-     * There is at most one check per heartbeat. It must be more than one or two, because after each
-     * check of the quorum, every follower looks silent until it responds.
+     * {@link #truncationLimit} makes at most one check per heartbeat. The limit must be higher than
+     * one or two, because raft regularly clears the followers' {@code recentActive}, and each then
+     * looks silent until it responds.
      */
     private static final int SILENT_CHECKS_MAX = 10;
 
@@ -27,35 +28,36 @@ final class CatchUpRetention {
      */
     private final Map<Long, Integer> silentChecks = new HashMap<>();
 
-    /** The progress that the previous call of {@link #floor} was given. */
-    private SortedMap<Long, ProgressStatus> checked = Collections.emptySortedMap();
+    /** The progress that the previous call of {@link #truncationLimit} was given. */
+    private SortedMap<Long, ProgressStatus> lastProgress = Collections.emptySortedMap();
 
     /**
      * Returns the index up to which the log may be truncated without dropping entries that a
      * follower needs after its snapshot. Each call with a new {@code progress} counts as a check.
      *
      * @param progress what the leader knows about the members; empty on other members
-     * @param cutIndex where to truncate if there were no such followers
+     * @param wantedIndex where to truncate if there were no such followers
      */
     @SuppressWarnings("ReferenceEquality") // the same object contains no news
-    long floor(SortedMap<Long, ProgressStatus> progress, long cutIndex) {
-        boolean isNew = progress != checked;
-        checked = progress;
+    long truncationLimit(SortedMap<Long, ProgressStatus> progress, long wantedIndex) {
+        boolean isNewCheck = progress != lastProgress;
+        lastProgress = progress;
         silentChecks.keySet().retainAll(progress.keySet());
-        long floor = cutIndex;
+        long limit = wantedIndex;
         for (Map.Entry<Long, ProgressStatus> member : progress.entrySet()) {
-            ProgressStatus known = member.getValue();
-            if (isWaitedFor(member.getKey(), known, cutIndex, isNew)) {
+            ProgressStatus follower = member.getValue();
+            if (updateAndCheckRetention(member.getKey(), follower, wantedIndex, isNewCheck)) {
                 // The follower has stored everything up to here, or gets it with the snapshot.
-                floor = Math.min(floor, Math.max(known.match(), known.pendingSnapshot()));
+                limit = Math.min(limit, Math.max(follower.match(), follower.pendingSnapshot()));
             }
         }
-        return floor;
+        return limit;
     }
 
     /** Updates a follower's count of silent checks, and returns whether entries are kept for it. */
-    private boolean isWaitedFor(long id, ProgressStatus known, long cutIndex, boolean isNew) {
-        if (known.state() == ReplicationState.SNAPSHOT) {
+    private boolean updateAndCheckRetention(
+            long id, ProgressStatus follower, long wantedIndex, boolean isNewCheck) {
+        if (follower.state() == ReplicationState.SNAPSHOT) {
             silentChecks.put(id, 0);
             return true;
         }
@@ -63,8 +65,8 @@ final class CatchUpRetention {
         if (checks == null) {
             return false;
         }
-        int silent = known.recentActive() ? 0 : checks + (isNew ? 1 : 0);
-        if (known.match() >= cutIndex || silent > SILENT_CHECKS_MAX) {
+        int silent = follower.recentActive() ? 0 : checks + (isNewCheck ? 1 : 0);
+        if (follower.match() >= wantedIndex || silent > SILENT_CHECKS_MAX) {
             silentChecks.remove(id);
             return false;
         }

@@ -11,11 +11,11 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class CommitTimes {
     private static final long NONE = 0;
-    private static final int SMOOTHING = 1024;
+    private static final int MEAN_WINDOW_ENTRIES = 1024;
 
     private long timedIndex = NONE;
     private long appendedNanos;
-    private final AtomicLong usualNanos = new AtomicLong();
+    private final AtomicLong recentMeanNanos = new AtomicLong();
     private final AtomicLong count = new AtomicLong();
     private final AtomicLong totalNanos = new AtomicLong();
 
@@ -28,8 +28,8 @@ public final class CommitTimes {
     }
 
     /** Whether a commit index includes the timed entry. Call {@link #committed} then. */
-    public boolean endsAt(long index) {
-        return timedIndex != NONE && index >= timedIndex;
+    public boolean isTimedEntryCommitted(long commitIndex) {
+        return timedIndex != NONE && commitIndex >= timedIndex;
     }
 
     /** Records the duration of the timed entry, which has just been committed. */
@@ -37,8 +37,9 @@ public final class CommitTimes {
         timedIndex = NONE;
         long nanos = nowNanos - appendedNanos;
         totalNanos.addAndGet(nanos);
-        usualNanos.addAndGet(
-                (nanos - usualNanos.get()) / Math.min(count.incrementAndGet(), SMOOTHING));
+        recentMeanNanos.addAndGet(
+                (nanos - recentMeanNanos.get())
+                        / Math.min(count.incrementAndGet(), MEAN_WINDOW_ENTRIES));
     }
 
     /** Forgets the timed entry, which another leader may replace. */
@@ -52,8 +53,8 @@ public final class CommitTimes {
     }
 
     /** The mean commit time of about the last thousand timed entries; 0 if there are none. */
-    public long usualNanos() {
-        return usualNanos.get();
+    public long recentMeanNanos() {
+        return recentMeanNanos.get();
     }
 
     /** The sum of the commit times of all timed entries. */

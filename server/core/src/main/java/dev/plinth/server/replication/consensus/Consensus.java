@@ -55,27 +55,27 @@ public final class Consensus implements AutoCloseable {
      * @param electionTicks how many ticks to wait for a leader before starting an election
      * @param isOneRoundTrip whether followers may learn of commits and confirm reads by themselves,
      *     and rounds of reads may overlap
-     * @param form which release's encoding to use for entries
+     * @param wireForm which release's encoding to use for entries
      * @param requestTimeoutNanos after how long a request fails with a timeout
-     * @param drivesWorkers whether the raft loop runs the log writer and the apply loop itself when
-     *     this member is the only voter
-     * @param waiting the memory limit for the proposals that wait to enter the log; forwarded
+     * @param runsInlineWhenAlone whether the raft loop runs the log writer and the apply loop
+     *     itself when this member is the only voter
+     * @param proposalQuota the memory limit for the proposals that wait to enter the log; forwarded
      *     proposals have a second limit of the same size
-     * @param backlog the memory limit for the entries in the log that are not applied yet
-     * @param snapshots when to take snapshots, and how much of the log to keep
+     * @param backlogQuota the memory limit for the entries in the log that are not applied yet
+     * @param truncation when to take snapshots, and how much of the log to keep
      */
     public record Settings(
             long tickNanos,
             int electionTicks,
             boolean isPreVote,
             boolean isOneRoundTrip,
-            WireForm form,
+            WireForm wireForm,
             long requestTimeoutNanos,
             MemberVersion version,
-            boolean drivesWorkers,
-            MemoryQuota waiting,
-            MemoryQuota backlog,
-            LogTruncator.Settings snapshots) {}
+            boolean runsInlineWhenAlone,
+            MemoryQuota proposalQuota,
+            MemoryQuota backlogQuota,
+            LogTruncator.Settings truncation) {}
 
     /**
      * The content of the log at start.
@@ -84,7 +84,7 @@ public final class Consensus implements AutoCloseable {
      * @param entries entries after the snapshot
      * @param firstMembers initial members of a new cluster; empty if this member has a log
      */
-    public record Recovered(
+    public record RecoveredLog(
             long snapshotIndex,
             long snapshotTerm,
             HardState state,
@@ -142,9 +142,12 @@ public final class Consensus implements AutoCloseable {
     }
 
     /** The clock, the source of randomness and the process log. */
-    public record Surroundings(Clock clock, RandomGenerator random, Log log) {}
+    public record Environment(Clock clock, RandomGenerator random, Log log) {}
 
-    /** By how many ticks an etcd's raft loop may be late before it doubts its leadership. */
+    /**
+     * An etcd leader doubts its own leadership once its raft loop is more than this many ticks
+     * late.
+     */
     private static final int ETCD_LATE_TICKS = 3;
 
     private final Settings settings;
@@ -158,20 +161,20 @@ public final class Consensus implements AutoCloseable {
     private final ResponseBatcher responses = new ResponseBatcher(waiters);
     private final ReadIndexer reads;
     private final WalWriter wal;
-    private final ApplyLoop apply;
-    private final MemberChanges changes;
+    private final ApplyLoop applyLoop;
+    private final MemberChanges memberChanges;
     private final ProposalQueue proposals;
     private final ForwardedProposals forwarded;
     private final RaftInbox inbox;
     private final Quiescence quiescence;
-    private final PeerInput peers;
-    private final RaftLoop raft;
-    private final LogTruncator snapshots;
-    private final MemoryStorage storage;
-    private final TieredStorage tiers;
+    private final PeerInput peerInput;
+    private final RaftLoop raftLoop;
+    private final LogTruncator logTruncator;
+    private final MemoryStorage memoryStorage;
+    private final TieredStorage tieredStorage;
     private final ConsensusMember member;
     private final RemovalShutdown removalShutdown;
-    private final boolean isSoleVoter;
+    private final boolean startedAsSoleVoter;
     private PeerTransport transport = PeerTransport.NONE;
     private volatile Runnable onActivity = () -> {};
 
@@ -182,24 +185,24 @@ public final class Consensus implements AutoCloseable {
      */
     public Consensus(
             Settings settings,
-            Recovered recovered,
+            RecoveredLog recovered,
             Parts parts,
             Hooks hooks,
-            Surroundings surroundings)
+            Environment environment)
             throws RaftException {
         this.settings = settings;
         this.parts = parts;
-        Clock clock = surroundings.clock();
-        Log log = surroundings.log();
-        Log raftLog = log.named("raft").quietAmongMany();
+        Clock clock = environment.clock();
+        Log log = environment.log();
+        Log raftLogger = log.named("raft").infoAsDebugIfScoped();
         Membership membership = parts.membership();
         long localId = membership.localId();
-        storage = storage(recovered, membership.view(), parts.backend());
-        tiers = new TieredStorage(storage, clock, log);
-        applied.start(parts.backend().consistentIndex());
+        memoryStorage = createStorage(recovered, membership.view(), parts.backend());
+        tieredStorage = new TieredStorage(memoryStorage, clock, log);
+        applied.initialize(parts.backend().consistentIndex());
         RawNode node =
                 new RawNode(
-                        RaftConfig.of(localId, tiers, surroundings.random())
+                        RaftConfig.of(localId, tieredStorage, environment.random())
                                 .electionTicks(settings.electionTicks())
                                 .heartbeatTicks(1)
                                 .applied(applied.get())
@@ -208,75 +211,77 @@ public final class Consensus implements AutoCloseable {
                                 .checkQuorum(true)
                                 .preVote(settings.isPreVote())
                                 .oneRoundTrip(settings.isOneRoundTrip())
-                                .wireForm(settings.form())
-                                .logger(new RaftLoggerAdapter(raftLog))
+                                .wireForm(settings.wireForm())
+                                .logger(new RaftLoggerAdapter(raftLogger))
                                 .build());
         if (!recovered.firstMembers().isEmpty()) {
             node.bootstrap(recovered.firstMembers());
         }
         ConfState confState = confState(recovered, membership.view());
-        isSoleVoter = confState.voters().equals(List.of(localId));
+        startedAsSoleVoter = confState.voters().equals(List.of(localId));
         RequestIds ids = new RequestIds(localId, clock.wallMillis());
-        SnapshotSequencer snapshotOrder =
+        SnapshotSequencer snapshotSequencer =
                 new SnapshotSequencer(
                         parts.snapshotFiles(), recovered.snapshotIndex(), recovered.snapshotTerm());
         wal =
                 new WalWriter(
                         parts.log(),
-                        storage,
+                        memoryStorage,
                         recovered.state(),
                         clock,
                         timeline.written(),
                         hooks::synced,
-                        snapshotOrder);
+                        snapshotSequencer);
         reads =
                 new ReadIndexer(
                         node,
                         ids,
                         (index, deadlineNanos, barrier) ->
-                                applied.await(index, deadlineNanos, EtcdError.TIMEOUT, barrier),
-                        timeline.rounds(),
+                                applied.whenReached(
+                                        index, deadlineNanos, EtcdError.TIMEOUT, barrier),
+                        timeline.readIndexRounds(),
                         settings.isOneRoundTrip());
-        inbox = new RaftInbox(node, raftLog);
+        inbox = new RaftInbox(node, raftLogger);
         // A first election takes up to two timeouts. Until then, health checks wait for its result.
         long firstLeaderNanos = 2L * settings.electionTicks() * settings.tickNanos();
         StatusPublisher publisher =
-                new StatusPublisher(node, localId, confState, firstLeaderNanos, clock, raftLog);
-        if (settings.drivesWorkers()) {
+                new StatusPublisher(node, localId, confState, firstLeaderNanos, clock, raftLogger);
+        if (settings.runsInlineWhenAlone()) {
             // Let the inbox choose which threads run the loops, by whether this member is alone.
-            publisher.addListener(inbox::follow);
+            publisher.addListener(inbox::updateTurnPolicy);
         }
-        changes = new MemberChanges(inbox, publisher, wal);
-        // With exact snapshots, any entry may force a checkpoint, so only the apply loop may apply
-        // entries.
+        memberChanges = new MemberChanges(inbox, publisher, wal);
+        // If snapshots must be taken after an exact number of entries, any entry may force a
+        // checkpoint. Then only the apply loop's own thread may apply entries.
         InlineApplyLimits inlineLimits =
-                settings.snapshots().isExact() ? null : new InlineApplyLimits(clock);
-        apply =
+                settings.truncation().forcesCheckpoints() ? null : new InlineApplyLimits(clock);
+        applyLoop =
                 new ApplyLoop(
                         parts.backend(),
                         membership,
                         applied,
                         inbox,
                         inlineLimits,
-                        changes,
+                        memberChanges,
                         parts.installer(),
                         index -> timeline.applying().mark(index, clock.monotonicNanos()),
                         log);
         removalShutdown = new RemovalShutdown(inbox, hooks::removedFromCluster);
-        ApplyBacklog backlog = new ApplyBacklog(node, recovered.entries(), settings.backlog());
+        ApplyBacklog backlog = new ApplyBacklog(node, recovered.entries(), settings.backlogQuota());
         // Take the larger size and not the sum, because the unapplied entries are mostly in the
         // storage too.
-        settings.backlog().withUsage(() -> Math.max(backlog.sharedBytes(), storage.bytes()));
+        settings.backlogQuota()
+                .setUsageSource(() -> Math.max(backlog.publishedBytes(), memoryStorage.bytes()));
         forwarded =
                 new ForwardedProposals(
                         node,
-                        proposal -> !wal.isBehind() && backlog.admitsProposal(proposal),
+                        proposal -> !wal.isBehind() && backlog.tryAdmitProposal(proposal),
                         inbox::step,
-                        settings.waiting(),
+                        settings.proposalQuota(),
                         MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         log);
         quiescence = new Quiescence(node, publisher, settings.electionTicks(), this::needsTicks);
-        peers =
+        peerInput =
                 new PeerInput(
                         inbox,
                         publisher,
@@ -287,23 +292,30 @@ public final class Consensus implements AutoCloseable {
                         removalShutdown,
                         quiescence,
                         clock);
-        proposals = new ProposalQueue(waiters, membership::isRemoved, clock, settings.waiting());
+        proposals =
+                new ProposalQueue(waiters, membership::isRemoved, clock, settings.proposalQuota());
         LateHeartbeats heartbeats =
                 new LateHeartbeats(settings.tickNanos(), hooks::heartbeatLate, log);
-        raft =
+        raftLoop =
                 new RaftLoop(
                         node,
-                        storage.hardState().commit(),
+                        memoryStorage.hardState().commit(),
                         new RaftLoop.Timing(
                                 clock, settings.tickNanos(), settings.electionTicks(), timeline),
                         new RaftLoop.Input(
-                                inbox, peers, proposals, backlog, changes, reads, quiescence),
+                                inbox,
+                                peerInput,
+                                proposals,
+                                backlog,
+                                memberChanges,
+                                reads,
+                                quiescence),
                         new RaftOutput(
                                 node.output(),
                                 inbox,
                                 wal,
                                 backlog,
-                                apply,
+                                applyLoop,
                                 publisher,
                                 heartbeats,
                                 quiescence,
@@ -312,15 +324,15 @@ public final class Consensus implements AutoCloseable {
                         publisher,
                         wal,
                         applied,
-                        raftLog);
-        snapshots =
+                        raftLogger);
+        logTruncator =
                 new LogTruncator(
-                        settings.snapshots(),
-                        tiers,
+                        settings.truncation(),
+                        tieredStorage,
                         wal,
-                        apply,
-                        snapshotOrder,
-                        raft::progress,
+                        applyLoop,
+                        snapshotSequencer,
+                        raftLoop::progress,
                         log);
         member =
                 new ConsensusMember(
@@ -330,16 +342,16 @@ public final class Consensus implements AutoCloseable {
                                 clock,
                                 settings.requestTimeoutNanos(),
                                 settings.electionTicks() * settings.tickNanos()),
-                        new ConsensusMember.Requests(applied, waiters, changes, ids),
-                        apply,
-                        raft,
+                        new ConsensusMember.PendingRequests(applied, waiters, memberChanges, ids),
+                        applyLoop,
+                        raftLoop,
                         removalShutdown);
-        listen(hooks);
+        registerListeners(hooks);
     }
 
     /** Adds a listener for changes of the leader, term or role. Only before the loops start. */
     public void onStatus(Runnable listener) {
-        raft.onStatus(_ -> listener.run());
+        raftLoop.onStatus(_ -> listener.run());
     }
 
     /**
@@ -350,39 +362,40 @@ public final class Consensus implements AutoCloseable {
      */
     public void allowQuiescence() {
         quiescence.allow();
-        peers.amongMany(parts.membership().clusterId());
+        peerInput.varyCampaignOrderBy(parts.membership().clusterId());
     }
 
     /**
-     * Lets a group that may quiesce tick less often while many other groups are awake. Only before
-     * the start.
+     * Lets this group tick less often while many other groups are awake. It needs {@link
+     * #allowQuiescence}. Only before the start.
      */
-    public void shareTicks(TimerBudget budget) {
-        raft.shareTicks(budget);
+    public void useTickBudget(TimerBudget budget) {
+        raftLoop.useTickBudget(budget);
     }
 
     /**
-     * Lets a member that may quiesce campaign as soon as it is in contact with a majority. Without
-     * pre-vote, it still waits for the timeout, because an early campaign could depose a leader.
+     * Lets this member campaign as soon as it is in contact with a majority. It needs {@link
+     * #allowQuiescence}. Without pre-vote, the member still waits for the timeout, because an early
+     * campaign could depose a leader.
      */
     public void shortenFirstElection() {
-        peers.campaignAtStart();
+        peerInput.campaignAtStart();
     }
 
-    /** Whether something is waiting that needs ticks to be repeated, timed out or ended. */
+    /** Whether pending work relies on ticks for its retry, its timeout or its completion. */
     private boolean needsTicks() {
         return proposals.size() > 0
-                || forwarded.entries() > 0
+                || forwarded.queuedEntries() > 0
                 || reads.hasCallers()
                 || applied.hasWaiters()
-                || changes.hasWaiters()
-                || removalShutdown.isUnderWay()
+                || memberChanges.hasWaiters()
+                || removalShutdown.knowsOfRemoval()
                 || waiters.size() > 0;
     }
 
     /** Lets slow followers catch up from the log's files. */
-    public void catchUpFrom(TieredStorage.Files files) {
-        tiers.use(files);
+    public void catchUpFrom(TieredStorage.LogFiles files) {
+        tieredStorage.useFiles(files);
     }
 
     /** Sets a quick callback for applied entries and for changes of the leader. Any thread. */
@@ -398,9 +411,9 @@ public final class Consensus implements AutoCloseable {
      */
     public void shrink(boolean freesFiles) {
         waiters.shrink();
-        apply.runBetweenEntries(() -> {
-            snapshots.shrink(applied.get(), raft.confirmedIndex(), freesFiles);
-            settings.backlog().refresh();
+        applyLoop.runBetweenEntries(() -> {
+            logTruncator.shrink(applied.get(), raftLoop.raftAppliedIndex(), freesFiles);
+            settings.backlogQuota().refresh();
         });
     }
 
@@ -426,12 +439,12 @@ public final class Consensus implements AutoCloseable {
 
     /** How many writes of other members this one has dropped. Any thread. */
     public long droppedForwardedWrites() {
-        return forwarded.dropped();
+        return forwarded.droppedEntries();
     }
 
     /** Size of the log entries in memory. Any thread. */
     public long logMemoryBytes() {
-        return storage.bytes();
+        return memoryStorage.bytes();
     }
 
     /**
@@ -444,31 +457,31 @@ public final class Consensus implements AutoCloseable {
      */
     private long leaseExtensionNanos() {
         ClusterView view = parts.membership().view();
-        boolean hasNoRival = view.confState().voters().size() == 1 && view.removed().isEmpty();
+        boolean hasNoRival = view.confState().voters().size() == 1 && view.removedIds().isEmpty();
         int ticks = settings.electionTicks();
         return (hasNoRival ? ticks : 2L * ticks + ETCD_LATE_TICKS) * settings.tickNanos();
     }
 
-    /** Queues the proposals again that were made before this term and still have no result. */
+    /** Queues again all proposals from earlier terms that still have no result. */
     private void repeatLostProposals(long term) {
         // First send the results that the batcher holds back. Their proposals would look lost
         // otherwise.
-        responses.release();
+        responses.releaseHeldResults();
         if (proposals.repeatLostBefore(term)) {
-            raft.wake();
+            raftLoop.wake();
         }
     }
 
-    private void listen(Hooks hooks) {
-        parts.backend().onCheckpoint(snapshots::checkpointed);
-        raft.onStatus(new LeadershipListener(hooks)::changed);
-        raft.onStatus(_ -> onActivity.run());
-        apply.onEvents(
+    private void registerListeners(Hooks hooks) {
+        parts.backend().onCheckpoint(logTruncator::checkpointed);
+        raftLoop.onStatus(new LeadershipListener(hooks)::changed);
+        raftLoop.onStatus(_ -> onActivity.run());
+        applyLoop.setListener(
                 new ApplyLoop.Events() {
                     @Override
                     public void termBegun(long term) {
                         repeatLostProposals(term);
-                        RaftStatus status = raft.status();
+                        RaftStatus status = raftLoop.status();
                         if (status.isLeader() && status.term() == term) {
                             hooks.leadershipBegun(term, leaseExtensionNanos());
                         }
@@ -482,19 +495,19 @@ public final class Consensus implements AutoCloseable {
                         }
                         // After a removal, the connections stay until removalDurable().
                         if (change.type() != ConfChangeType.REMOVE_NODE) {
-                            connect(view);
+                            updateConnections(view);
                         }
                     }
 
                     @Override
                     public void removalDurable() {
-                        connect(parts.membership().view());
+                        updateConnections(parts.membership().view());
                     }
 
                     // Updates the connections, unless this member was removed: then it keeps them,
                     // because the others may still need it.
-                    private void connect(ClusterView view) {
-                        if (!removalShutdown.isBegun()) {
+                    private void updateConnections(ClusterView view) {
+                        if (!removalShutdown.hasAppliedRemoval()) {
                             transport.setMembers(view);
                         }
                     }
@@ -503,20 +516,20 @@ public final class Consensus implements AutoCloseable {
                     public void restored(Snapshot snapshot, Backend backend, ClusterView view) {
                         // The snapshot may contain any earlier proposal, so none may be repeated.
                         proposals.forgetAttempts();
-                        snapshots.restored(snapshot.index());
-                        backend.onCheckpoint(snapshots::checkpointed);
+                        logTruncator.restored(snapshot.index());
+                        backend.onCheckpoint(logTruncator::checkpointed);
                         transport.setMembers(view);
                     }
 
                     @Override
                     public void versionLowered(ClusterView before, ClusterView after) {
-                        snapshots.versionLowered(before.version(), after.version());
+                        logTruncator.versionLowered(before.version(), after.version());
                     }
 
                     @Override
                     public void appliedInline(long appliedIndex) {
-                        snapshots.trim(appliedIndex, raft.confirmedIndex());
-                        settings.backlog().refresh();
+                        logTruncator.trim(appliedIndex, raftLoop.raftAppliedIndex());
+                        settings.backlogQuota().refresh();
                         onActivity.run();
                     }
 
@@ -525,7 +538,7 @@ public final class Consensus implements AutoCloseable {
                         // An ordinary turn needs all that an inline turn needs, and more.
                         appliedInline(appliedIndex);
                         hooks.batchApplied();
-                        snapshots.saveIfUrgent(appliedIndex);
+                        logTruncator.saveIfUrgent(appliedIndex);
                     }
                 });
     }
@@ -535,23 +548,26 @@ public final class Consensus implements AutoCloseable {
      */
     private static final class LeadershipListener {
         private final Hooks hooks;
-        private long ledTerm;
-        private long leaderBefore;
+
+        /** The term in which this member leads; 0 if it does not lead. */
+        private long ownLeaderTerm;
+
+        private long previousLeaderId;
 
         LeadershipListener(Hooks hooks) {
             this.hooks = hooks;
         }
 
         void changed(RaftStatus status) {
-            long nowLedTerm = status.isLeader() ? status.term() : 0;
-            if (ledTerm != 0 && ledTerm != nowLedTerm) {
-                hooks.leadershipLost(ledTerm);
+            long newOwnLeaderTerm = status.isLeader() ? status.term() : 0;
+            if (ownLeaderTerm != 0 && ownLeaderTerm != newOwnLeaderTerm) {
+                hooks.leadershipLost(ownLeaderTerm);
             }
-            ledTerm = nowLedTerm;
-            if (status.leaderId() != 0 && status.leaderId() != leaderBefore) {
+            ownLeaderTerm = newOwnLeaderTerm;
+            if (status.leaderId() != 0 && status.leaderId() != previousLeaderId) {
                 hooks.leaderChanged();
             }
-            leaderBefore = status.leaderId();
+            previousLeaderId = status.leaderId();
         }
     }
 
@@ -560,8 +576,8 @@ public final class Consensus implements AutoCloseable {
      * contains, it is raised. A commit index need not be durable, but applied entries were
      * certainly committed.
      */
-    private static MemoryStorage storage(
-            Recovered recovered, ClusterView members, Backend backend) {
+    private static MemoryStorage createStorage(
+            RecoveredLog recovered, ClusterView members, Backend backend) {
         MemoryStorage storage = new MemoryStorage();
         ConfState confState = members.confState();
         if (recovered.snapshotIndex() > 0 || !confState.voters().isEmpty()) {
@@ -585,7 +601,7 @@ public final class Consensus implements AutoCloseable {
         return storage;
     }
 
-    private static ConfState confState(Recovered recovered, ClusterView members) {
+    private static ConfState confState(RecoveredLog recovered, ClusterView members) {
         return recovered.firstMembers().isEmpty()
                 ? members.confState()
                 : ConfState.of(recovered.firstMembers().stream().map(Peer::id).toList(), List.of());
@@ -593,14 +609,15 @@ public final class Consensus implements AutoCloseable {
 
     /** Sets what executes committed entries. It completes the requests in {@link #waiters}. */
     public void applyWith(ApplyLoop.EntryApplier applier) {
-        apply.applyWith(applier, responses::release);
+        applyLoop.applyWith(applier, responses::releaseHeldResults);
     }
 
     /**
      * Connects the loops with each other, with the other members, and with the threads that run
      * them.
      *
-     * @param sender sends messages to the other members; it gives theirs to {@link #receiver}
+     * @param sender sends messages to the other members, and passes their messages to {@link
+     *     #receiver}
      */
     public void connect(
             PeerTransport sender,
@@ -609,9 +626,9 @@ public final class Consensus implements AutoCloseable {
             AgentWaker applyWaker) {
         transport = sender;
         member.connect(transport);
-        raft.connect(transport, raftWaker, this::expire);
-        wal.connect(inbox::stored, inbox::storedBatch, apply::install, walWaker);
-        apply.connect(raft, applyWaker);
+        raftLoop.connect(transport, raftWaker, this::expireRequests);
+        wal.connect(inbox::stored, inbox::endStoredBatch, applyLoop::install, walWaker);
+        applyLoop.connect(raftLoop, applyWaker);
     }
 
     /** Starts the member's work. If it is the only voter, it campaigns immediately. */
@@ -624,24 +641,25 @@ public final class Consensus implements AutoCloseable {
             removalShutdown.begin();
         }
         transport.setMembers(view.withoutRemovalOf(self));
-        if (isSoleVoter) {
-            raft.campaignSoon();
+        if (startedAsSoleVoter) {
+            raftLoop.campaignSoon();
         }
     }
 
     /**
      * Sends the responses that are held back for a batch, and fails requests that have waited too
-     * long. The raft loop does the same with each tick. That is not enough on a member that is
-     * alone, where the raft loop also writes the log and may be waiting for the disk. Any thread.
+     * long. The raft loop calls this at each tick. On a member that is alone, another thread must
+     * call it too, because the raft loop also writes the log there and may be waiting for the disk.
+     * Any thread.
      */
-    public void expire(long nowNanos) {
-        responses.releaseFromOutside();
+    public void expireRequests(long nowNanos) {
+        responses.releaseFromOtherThread();
         member.expire(nowNanos);
     }
 
     /** Whether this member had the only vote when it started. */
     public boolean startedAlone() {
-        return isSoleVoter;
+        return startedAsSoleVoter;
     }
 
     /** This member's requests that wait for their entry to be applied. */
@@ -650,11 +668,11 @@ public final class Consensus implements AutoCloseable {
     }
 
     public MessageReceiver receiver() {
-        return peers;
+        return peerInput;
     }
 
     MemberChanges memberChanges() {
-        return changes;
+        return memberChanges;
     }
 
     public Timeline timeline() {
@@ -662,7 +680,7 @@ public final class Consensus implements AutoCloseable {
     }
 
     public RaftLoop raftLoop() {
-        return raft;
+        return raftLoop;
     }
 
     public WalWriter walWriter() {
@@ -670,7 +688,7 @@ public final class Consensus implements AutoCloseable {
     }
 
     public ApplyLoop applyLoop() {
-        return apply;
+        return applyLoop;
     }
 
     public ConsensusMember member() {

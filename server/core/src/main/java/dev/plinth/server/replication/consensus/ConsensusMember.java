@@ -29,12 +29,15 @@ import org.jspecify.annotations.Nullable;
  * Implements {@link LocalMember} on top of the raft loop and the apply loop: proposals, read
  * barriers and status. Any thread may call it.
  *
- * <p>A linearizable read can skip the read index round if this member is the leader and only
- * member, and has applied an entry of its term: it has then applied everything that it acknowledged
- * itself. A former member may have applied and acknowledged more, but only up to the commit index
- * at the time of its removal. So this member must first apply everything up to there. If there is a
- * learner, the round is necessary. When the learner is promoted, it may hear of that first and
- * acknowledge writes.
+ * <p>A linearizable read can skip the read index round if all of this is true:
+ *
+ * <ul>
+ *   <li>This member is the leader and the only member. There must not even be a learner, which
+ *       could hear of its own promotion first and then acknowledge writes.
+ *   <li>It has applied an entry of its term, and so every write that it has acknowledged itself.
+ *   <li>It has applied all entries that were committed when the last other member was removed,
+ *       because that member may have acknowledged them.
+ * </ul>
  */
 public final class ConsensusMember implements LocalMember {
     /** With more committed entries than this that are not applied yet, we reject proposals. */
@@ -64,7 +67,7 @@ public final class ConsensusMember implements LocalMember {
      */
     record Timeouts(Clock clock, long requestNanos, long electionNanos) {
         /** When a request that starts now fails. */
-        long deadline() {
+        long newDeadlineNanos() {
             return clock.monotonicNanos() + requestNanos;
         }
     }
@@ -76,7 +79,7 @@ public final class ConsensusMember implements LocalMember {
      * @param changes membership changes that wait for their entry to be applied
      * @param ids numbers the proposals
      */
-    record Requests(
+    record PendingRequests(
             AppliedIndex applied, WaitRegistry proposals, MemberChanges changes, RequestIds ids) {}
 
     private final Identity identity;
@@ -87,10 +90,10 @@ public final class ConsensusMember implements LocalMember {
 
     private final Timeouts timeouts;
     private final AppliedIndex applied;
-    private final WaitRegistry waiters;
+    private final WaitRegistry proposalWaiters;
     private final MemberChanges changes;
     private final RequestIds ids;
-    private final ApplyLoop apply;
+    private final ApplyLoop applyLoop;
     private final RaftLoop raft;
     private final RemovalShutdown removalShutdown;
     private final LeaderWaits leaderWaits = new LeaderWaits();
@@ -98,14 +101,14 @@ public final class ConsensusMember implements LocalMember {
     private volatile boolean hasStoppedDeferring;
     private volatile boolean isStopped;
 
-    /** The index that was given to {@link #completeAt}; -1 if there is none. */
-    private volatile long completeIndex = -1;
+    /** The index that was given to {@link #setLastAcknowledgedIndex}; -1 if there is none. */
+    private volatile long lastAcknowledgedIndex = -1;
 
     ConsensusMember(
             Identity identity,
             Timeouts timeouts,
-            Requests requests,
-            ApplyLoop apply,
+            PendingRequests requests,
+            ApplyLoop applyLoop,
             RaftLoop raft,
             RemovalShutdown removalShutdown) {
         this.identity = identity;
@@ -113,13 +116,13 @@ public final class ConsensusMember implements LocalMember {
         this.boxedId = membership.localId();
         this.timeouts = timeouts;
         this.applied = requests.applied();
-        this.waiters = requests.proposals();
+        this.proposalWaiters = requests.proposals();
         this.changes = requests.changes();
         this.ids = requests.ids();
-        this.apply = apply;
+        this.applyLoop = applyLoop;
         this.raft = raft;
         this.removalShutdown = removalShutdown;
-        raft.onStatus(status -> leaderWaits.leaderIs(status.leaderId()));
+        raft.onStatus(status -> leaderWaits.completeWaitsFor(status.leaderId()));
     }
 
     void connect(PeerTransport transport) {
@@ -149,7 +152,8 @@ public final class ConsensusMember implements LocalMember {
     @Override
     public boolean expectsLeader() {
         // Watchers that require a leader must move to a member that still applies its entries.
-        return raft.status().expectsLeader(timeouts.clock()) && !(apply.isStalled() && hasOthers());
+        return raft.status().expectsLeader(timeouts.clock())
+                && !(applyLoop.isStalled() && hasOtherMembers());
     }
 
     @Override
@@ -165,8 +169,8 @@ public final class ConsensusMember implements LocalMember {
 
     /**
      * Whether clients should use another member, because this one is still warming up (it is
-     * <i>cold</i>) and a warm voter is connected. Once it is false while there is a leader, it
-     * stays false.
+     * <i>cold</i>) and a warm voter is connected. If a leader is known but no warm voter is
+     * connected, this member stops deferring for good.
      */
     @Override
     public boolean defersToWarmVoter() {
@@ -186,34 +190,36 @@ public final class ConsensusMember implements LocalMember {
                 && peers.connectedSinceNanos(other.id()).isPresent();
     }
 
-    private boolean hasOthers() {
+    private boolean hasOtherMembers() {
         return membership.view().members().size() > 1;
     }
 
     @Override
     public @Nullable String damage() {
-        DatabaseException.Corrupted damage = apply.damage();
+        DatabaseException.Corrupted damage = applyLoop.damage();
         return damage == null ? null : damage.getMessage();
     }
 
     /**
-     * Tells the only member of a cluster that it has acknowledged no entry after this index. If a
-     * damaged page stalls its apply loop at that index, its reads are still linearizable.
+     * Declares that this member, the only one in its cluster, has acknowledged no entry after this
+     * index. If a damaged page stalls its apply loop at that index, its reads are still
+     * linearizable.
      */
-    public void completeAt(long index) {
-        completeIndex = index;
+    public void setLastAcknowledgedIndex(long index) {
+        lastAcknowledgedIndex = index;
     }
 
     /**
      * Whether a damaged page has stalled the apply loop, but this member still has every write that
      * the cluster has acknowledged.
      */
-    public boolean isStalledComplete() {
-        return apply.isStalled()
-                && (isSoleLeader() || (!hasOthers() && applied.get() == completeIndex));
+    public boolean isStalledButHasAllAckedWrites() {
+        return applyLoop.isStalled()
+                && (isSoleLeader()
+                        || (!hasOtherMembers() && applied.get() == lastAcknowledgedIndex));
     }
 
-    private RefusedException damaged() {
+    private RefusedException damagedError() {
         return RefusedException.of(
                 EtcdError.DAMAGED_MEMBER,
                 "this member takes no writes, because they need a damaged page: "
@@ -287,7 +293,7 @@ public final class ConsensusMember implements LocalMember {
      * while, because the others may need its vote, but no longer serves clients.
      */
     private boolean refusesRequests() {
-        return isStopped || removalShutdown.isBegun();
+        return isStopped || removalShutdown.hasAppliedRemoval();
     }
 
     @Override
@@ -296,13 +302,16 @@ public final class ConsensusMember implements LocalMember {
             proposal.failed(RefusedException.of(EtcdError.STOPPED));
             return;
         }
-        // A probe only tests who can store entries, so it passes this check and the next.
-        if (apply.damage() != null && !proposal.isProbe()) {
-            proposal.failed(damaged());
+        // A probe is an entry without effect that tests which members can store entries. It is
+        // exempt from this check and the next.
+        if (applyLoop.damage() != null && !proposal.isProbe()) {
+            proposal.failed(damagedError());
             return;
         }
         int gapMax = proposal.isPriority() ? PRIORITY_GAP_MAX : APPLY_GAP_MAX;
         long indexMax = applied.get() + gapMax;
+        // The appliable index counts only the committed entries that are already on this member's
+        // disk.
         if (raft.committedIndex() > indexMax
                 && raft.appliableIndex() > indexMax
                 && !proposal.isProbe()) {
@@ -310,12 +319,13 @@ public final class ConsensusMember implements LocalMember {
             return;
         }
         long now = timeouts.clock().monotonicNanos();
-        waiters.register(proposal, now, now + timeouts.requestNanos());
+        proposalWaiters.register(proposal, now, now + timeouts.requestNanos());
         if (!raft.offer(proposal)) {
-            waiters.fail(proposal.requestId(), RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            proposalWaiters.fail(
+                    proposal.requestId(), RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         } else if (isStopped) {
             // stop() may have failed all waiters just before this one was registered.
-            waiters.fail(proposal.requestId(), RefusedException.of(EtcdError.STOPPED));
+            proposalWaiters.fail(proposal.requestId(), RefusedException.of(EtcdError.STOPPED));
         }
     }
 
@@ -330,24 +340,24 @@ public final class ConsensusMember implements LocalMember {
             waiter.failed(RefusedException.of(EtcdError.STOPPED));
             return;
         }
-        if (apply.damage() != null) {
-            waiter.failed(damaged());
+        if (applyLoop.damage() != null) {
+            waiter.failed(damagedError());
             return;
         }
         long id = ids.next();
         changes.propose(
                 new ConfChange(id, change.type(), change.nodeId(), change.context()),
                 waiter,
-                timeouts.deadline());
+                timeouts.newDeadlineNanos());
         if (isStopped) {
             // stop() may have failed all waiters just before this one was registered.
             changes.failAll(RefusedException.of(EtcdError.STOPPED));
         }
     }
 
-    /** Passes raft's view of the members' progress to {@code taker}, on the raft loop. */
-    public void inspect(Consumer<Status> taker) {
-        raft.inspect(taker);
+    /** Passes raft's view of the members' progress to {@code consumer}, on the raft loop. */
+    public void inspect(Consumer<Status> consumer) {
+        raft.inspect(consumer);
     }
 
     /** The members' progress as of the last tick; empty if this member was not the leader. */
@@ -374,12 +384,12 @@ public final class ConsensusMember implements LocalMember {
     public void readBarrier(BarrierCallback barrier) {
         if (refusesRequests()) {
             barrier.failed(RefusedException.of(EtcdError.STOPPED));
-        } else if (isSoleLeader() || isStalledComplete()) {
+        } else if (isSoleLeader() || isStalledButHasAllAckedWrites()) {
             barrier.passed();
-        } else if (apply.isStalled()) {
-            barrier.failed(damaged());
+        } else if (applyLoop.isStalled()) {
+            barrier.failed(damagedError());
         } else {
-            raft.read(barrier, timeouts.deadline());
+            raft.read(barrier, timeouts.newDeadlineNanos());
         }
     }
 
@@ -387,12 +397,14 @@ public final class ConsensusMember implements LocalMember {
     private boolean isSoleLeader() {
         RaftStatus status = raft.status();
         long term = status.soleLeaderTerm();
-        return term != 0 && apply.appliedTerm() == term && applied.get() >= status.soleSinceIndex();
+        return term != 0
+                && applyLoop.appliedTerm() == term
+                && applied.get() >= status.soleSinceIndex();
     }
 
     @Override
     public void awaitApplied(long index, long timeoutNanos, BarrierCallback barrier) {
-        applied.await(
+        applied.whenReached(
                 index,
                 timeouts.clock().monotonicNanos() + timeoutNanos,
                 EtcdError.TIMEOUT_WAITING_APPLIED,
@@ -421,10 +433,10 @@ public final class ConsensusMember implements LocalMember {
             return;
         }
         long term = status.term();
-        // A confirmation by the majority is trusted for half an election timeout. That is safe,
-        // because this check is for renewing and expiring leases, and every new leader extends the
-        // leases by at least an election timeout. It saves
-        // most rounds, and leaves room for clocks of different speeds.
+        // A confirmation by the majority is trusted for half an election timeout, which saves most
+        // rounds. That is safe, because this check is for renewing and expiring leases, and every
+        // new leader extends the leases by at least a whole election timeout. The other half allows
+        // for clocks of different speeds.
         long trustNanos = timeouts.electionNanos() / 2;
         raft.confirmLeader(
                 term,
@@ -445,18 +457,18 @@ public final class ConsensusMember implements LocalMember {
                         barrier.failed(reason);
                     }
                 },
-                timeouts.deadline());
+                timeouts.newDeadlineNanos());
     }
 
     /** Fails requests that have waited too long. Any thread. */
     void expire(long nowNanos) {
-        if (apply.isStalled()) {
-            RefusedException reason = damaged();
-            waiters.failAll(reason);
+        if (applyLoop.isStalled()) {
+            RefusedException reason = damagedError();
+            proposalWaiters.failAll(reason);
             applied.failAll(reason);
             changes.failAll(reason);
         }
-        waiters.expire(nowNanos, startNanos -> timeoutReason(startNanos));
+        proposalWaiters.expire(nowNanos, startNanos -> timeoutReason(startNanos));
         applied.expire(nowNanos);
         changes.expire(nowNanos);
     }
@@ -483,7 +495,7 @@ public final class ConsensusMember implements LocalMember {
     void stop() {
         isStopped = true;
         RefusedException stopped = RefusedException.of(EtcdError.STOPPED);
-        waiters.failAll(stopped);
+        proposalWaiters.failAll(stopped);
         applied.failAll(stopped);
         changes.failAll(stopped);
         leaderWaits.failAll(stopped);

@@ -5,10 +5,10 @@ import dev.plinth.raft.MessageType;
 import java.util.List;
 
 /**
- * Recognizes raft's messages to the log writer that nobody waits for, because they only raise the
- * commit index. Such a message needs no sync, and a follower's response to it repeats the previous
- * one. So the log writer can take such a message with the next one, which saves a thread switch,
- * and on a follower also a packet.
+ * Recognizes the messages from raft to the log writer that only raise the commit index. Nobody
+ * waits for such a message: it needs no sync, and a follower's response to it only repeats the
+ * previous response. So the log writer can handle it together with the next message. That saves a
+ * thread switch, and on a follower also a packet.
  *
  * <p>Only the raft loop uses this.
  */
@@ -17,11 +17,11 @@ final class DeferrableAppends {
     private long vote;
     private long commit;
 
-    /** The index that the last response to the leader of this term has confirmed. */
+    /** The index that this member has last acknowledged to the leader of this term. */
     private long confirmedIndex;
 
     /** Whether the log writer must be woken for a message. Pass all messages, in their order. */
-    boolean isUrgent(Message append) {
+    boolean recordAndCheckUrgent(Message append) {
         // Only a message that raises the commit index, and has nothing else, can wait.
         boolean isUrgent =
                 append.commit() <= commit
@@ -36,18 +36,18 @@ final class DeferrableAppends {
         commit = append.commit();
         List<Message> responses = append.responses();
         for (int i = 0; i < responses.size(); i++) {
-            isUrgent |= hasNews(responses.get(i));
+            isUrgent |= recordAndCheckNew(responses.get(i));
         }
         return isUrgent;
     }
 
     /** Notes a commit index that the log writer got without a message. */
-    void committed(long index) {
+    void recordCommit(long index) {
         commit = index;
     }
 
     /** Whether a response says more than the previous one. Updates {@link #confirmedIndex}. */
-    private boolean hasNews(Message response) {
+    private boolean recordAndCheckNew(Message response) {
         if (response.type() != MessageType.APP_RESP || response.reject()) {
             return true;
         }

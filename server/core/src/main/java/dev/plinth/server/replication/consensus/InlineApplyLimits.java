@@ -7,39 +7,45 @@ import java.util.List;
 
 /**
  * Decides which entries a socket's thread may apply itself, in place of the apply loop's thread.
- * That is an <i>inline turn</i>. The socket thread's clients and raft's heartbeats wait meanwhile,
- * so it gets only a few {@link SmallWrites}, and only for a tenth of its time. A high load or a
- * slow turn thus moves the work back to the apply loop's thread.
+ * That is an <i>inline turn</i>. During it, the socket thread's clients and raft's heartbeats wait.
+ * So the thread applies only a few {@link SmallWrites}, and spends only a tenth of its time on
+ * them. A high load or a slow turn thus moves the work back to the apply loop's thread.
  */
 final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;
 
-    /** The thread may spend one of this many equal parts of its time on applying entries. */
-    static final int TIME_PARTS = 10;
+    /** The thread may spend 1 / TIME_SHARE_DIVISOR of its time on applying entries. */
+    static final int TIME_SHARE_DIVISOR = 10;
 
     /**
-     * How far {@link #paidUntilNanos} may lie in the future. Without this credit, a single
-     * preemption in a turn would stop inline turns for ten times as long.
+     * How far {@link #withinShareAtNanos} may lie in the future before inline turns stop. Without
+     * this tolerance, one preemption of 1 ms during a turn would stop them for about 10 ms.
      */
-    static final long CREDIT_NANOS = 50_000_000;
+    static final long TOLERANCE_NANOS = 50_000_000;
 
     private final SmallWrites writes = new SmallWrites();
     private final Clock clock;
 
-    /** Each turn moves this forward by {@link #TIME_PARTS} times its duration. */
-    private long paidUntilNanos;
+    /**
+     * When the thread will be within its share of time again. Each inline turn moves this forward
+     * by {@link #TIME_SHARE_DIVISOR} times its duration.
+     */
+    private long withinShareAtNanos;
 
     private long admittedNanos;
 
     InlineApplyLimits(Clock clock) {
         this.clock = clock;
-        this.paidUntilNanos = clock.monotonicNanos();
+        this.withinShareAtNanos = clock.monotonicNanos();
     }
 
-    /** Whether the thread may apply these entries now. If it does, call {@link #applied} next. */
+    /**
+     * Whether the thread may apply these entries now. If it does, call {@link #chargeTime} next.
+     */
     boolean admits(List<Entry> entries) {
         admittedNanos = clock.monotonicNanos();
-        boolean admits = paidUntilNanos - admittedNanos <= CREDIT_NANOS && !entries.isEmpty();
+        boolean admits =
+                withinShareAtNanos - admittedNanos <= TOLERANCE_NANOS && !entries.isEmpty();
         for (int i = 0; admits && i < entries.size(); i++) {
             Entry entry = entries.get(i);
             admits =
@@ -51,9 +57,9 @@ final class InlineApplyLimits {
     }
 
     /** Charges the time since the entries were admitted. */
-    void applied() {
-        long owed = Math.max(0, paidUntilNanos - admittedNanos);
+    void chargeTime() {
+        long owed = Math.max(0, withinShareAtNanos - admittedNanos);
         long took = clock.monotonicNanos() - admittedNanos;
-        paidUntilNanos = admittedNanos + owed + TIME_PARTS * took;
+        withinShareAtNanos = admittedNanos + owed + TIME_SHARE_DIVISOR * took;
     }
 }

@@ -20,18 +20,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the log short. When a checkpoint of the database is far enough ahead, this saves a snapshot
- * file and makes the log writer add a snapshot mark at the database's durable index. Only after
- * that, log files before the mark are released. So the log is never truncated beyond what the
- * database has on stable storage.
+ * Keeps the log short, both in memory ({@link #trim}) and on disk. When a checkpoint of the
+ * database is far enough ahead, this saves a snapshot file and makes the log writer add a snapshot
+ * mark at the database's durable index. Only after that, log files before the mark are released. So
+ * the log is never truncated beyond what the database has on stable storage.
  *
  * <p>If the cluster version is lowered, a snapshot follows immediately. The earlier release reads
  * the log from the newest snapshot on, and refuses to start if it finds a higher version than its
  * own there.
  *
- * <p>Checkpoints are seconds apart. With {@link Settings#isExact}, a snapshot that is due forces a
- * checkpoint, and the log in memory is trimmed once for each {@link Settings#snapshotCount}
- * entries.
+ * <p>A snapshot that is due normally waits for the next checkpoint, which may be seconds away. With
+ * {@link Settings#forcesCheckpoints}, it forces a checkpoint instead, and the log in memory is
+ * trimmed once for each {@link Settings#snapshotCount} entries.
  *
  * <p>Any thread that completes a checkpoint calls {@link #checkpointed}. {@link SnapshotSequencer}
  * keeps the files in order, and {@link WalWriter} the marks. The apply loop calls the other
@@ -45,7 +45,7 @@ public final class LogTruncator {
     public static final long SPARE_BYTES = 32 << 20;
 
     /** How many bytes of entries stay in memory after {@link #shrink}. */
-    private static final long QUIET_BYTES = 128 << 10;
+    private static final long BYTES_AFTER_SHRINK = 128 << 10;
 
     /** How many entries to apply between two trims of the log in memory. */
     private static final long TRIM_STEP = 1000;
@@ -56,24 +56,24 @@ public final class LogTruncator {
      */
     private static final long PACK_STEP = 64;
 
-    // Limits for the tail: the newest entries, which stay in memory although the files have them
-    // and no follower lacks them. They save a new leader from reading the files. They are so few
-    // that the garbage collector frees them while they are young, so they need no packing.
+    // Limits for the tail. The tail is the newest entries, which stay in memory even if the files
+    // and all followers have them, so that a new leader need not read the files. The tail needs no
+    // packing: it is so short that its entries die in the young generation.
     private static final long TAIL_BYTES = 1 << 20;
     private static final long TAIL_ENTRIES = 1000;
     private static final long TAIL_NANOS = 500_000_000;
 
     /**
-     * The entries in memory may exceed their limit by the limit divided by this. Otherwise, every
-     * new entry would trim the log.
+     * The entries in memory may exceed their limit by an eighth. Otherwise, every new entry would
+     * trim the log.
      */
-    private static final int SLACK_SHARE = 8;
+    private static final int SLACK_DIVISOR = 8;
 
     /**
-     * A snapshot is forced each time that {@link Settings#fileBytesMax} divided by this has been
-     * applied.
+     * A snapshot is forced whenever the applied entries add up to another quarter of {@link
+     * Settings#fileBytesMax}.
      */
-    private static final int FILE_PARTS = 4;
+    private static final int FILE_BYTES_DIVISOR = 4;
 
     /** Writes snapshot files durably. */
     public interface SnapshotFiles {
@@ -91,13 +91,14 @@ public final class LogTruncator {
      *
      * @param snapshotCount number of applied entries between two snapshots
      * @param catchUpEntries number of entries to keep in memory for slow followers
-     * @param catchUpBytes approximate maximum size of these entries; it may be exceeded by a
-     *     {@value #SLACK_SHARE}th
-     * @param spareBytes how many bytes of these entries to keep although no follower is known to
-     *     lack them. A member needs those if it becomes the leader, unless it can send them from
-     *     its files
+     * @param catchUpBytes approximate maximum size of these entries; it may be exceeded by an
+     *     eighth
+     * @param spareBytes how many bytes of these entries to keep even if no follower is known to
+     *     need them. If this member becomes the leader, it must send them from memory or from its
+     *     files
      * @param fileBytesMax how much the files of the log may take
-     * @param isExact whether a snapshot follows as soon as it is due
+     * @param forcesCheckpoints whether a snapshot is taken as soon as it is due, by forcing a
+     *     checkpoint
      */
     public record Settings(
             long localId,
@@ -106,41 +107,37 @@ public final class LogTruncator {
             LongSupplier catchUpBytes,
             LongSupplier spareBytes,
             LongSupplier fileBytesMax,
-            boolean isExact) {}
+            boolean forcesCheckpoints) {}
 
     private final Settings settings;
-    private final TieredStorage tiers;
-    private final MemoryStorage storage;
+    private final TieredStorage tieredStorage;
+    private final MemoryStorage memoryStorage;
     private final WalWriter wal;
-    private final ApplyLoop apply;
-    private final SnapshotSequencer order;
+    private final ApplyLoop applyLoop;
+    private final SnapshotSequencer snapshotSequencer;
     private final Supplier<SortedMap<Long, ProgressStatus>> progress;
     private final CatchUpRetention retention = new CatchUpRetention();
     private final Log log;
 
-    /**
-     * The applied index at the last trim. {@code restoredAt} and {@code packedAt} are log indexes
-     * too.
-     */
-    private long trimmedAt;
+    /** The applied index at the last trim. */
+    private long lastTrimIndex;
 
     /** Size of the log in memory after the last trim. */
-    private long keptBytes;
+    private long bytesAfterTrim;
 
-    private long restoredAt;
-    private long packedAt;
+    private long lastRestoreIndex;
+    private long lastPackIndex;
     private boolean isVersionLowered;
 
-    /** How many bytes had been applied when the last snapshot was forced. */
-    private long forcedAtBytes;
+    private long appliedBytesAtForcedSnapshot;
 
     /** Size of the log in memory after the last time that its tail was cut. */
-    private long tailCutBytes;
+    private long bytesAfterTailCut;
 
-    // The entries up to ageIndex were applied by the time ageNanos. Once that is TAIL_NANOS ago,
-    // they may leave the tail.
-    private long ageIndex;
-    private long ageNanos;
+    // The entries up to ageMarkIndex were applied by the time ageMarkNanos. Once that is TAIL_NANOS
+    // ago, they may leave the tail.
+    private long ageMarkIndex;
+    private long ageMarkNanos;
 
     // The entries that were dropped from memory because the files have them. The count starts again
     // whenever it exceeds the spare bytes.
@@ -151,27 +148,27 @@ public final class LogTruncator {
      * A snapshot is needed if the newest one is below this index. The next checkpoint that reaches
      * this index then takes it.
      */
-    private volatile long leastIndex;
+    private volatile long requestedSnapshotIndex;
 
     LogTruncator(
             Settings settings,
-            TieredStorage tiers,
+            TieredStorage tieredStorage,
             WalWriter wal,
-            ApplyLoop apply,
-            SnapshotSequencer order,
+            ApplyLoop applyLoop,
+            SnapshotSequencer snapshotSequencer,
             Supplier<SortedMap<Long, ProgressStatus>> progress,
             Log log) {
         this.settings = settings;
-        this.tiers = tiers;
-        this.storage = tiers.memory();
+        this.tieredStorage = tieredStorage;
+        this.memoryStorage = tieredStorage.memory();
         this.wal = wal;
-        this.apply = apply;
-        this.order = order;
+        this.applyLoop = applyLoop;
+        this.snapshotSequencer = snapshotSequencer;
         this.progress = progress;
         this.log = log;
         // The previous process may have stopped after lowering the version, before it took the
         // snapshot.
-        this.isVersionLowered = apply.isDowngrading();
+        this.isVersionLowered = applyLoop.isDowngrading();
     }
 
     /** Call this when the database durably contains everything up to the index. Any thread. */
@@ -179,10 +176,10 @@ public final class LogTruncator {
         Snapshot saved;
         try {
             saved =
-                    order.saveIfDue(
+                    snapshotSequencer.saveIfDue(
                             durableIndex,
                             settings.snapshotCount(),
-                            leastIndex,
+                            requestedSnapshotIndex,
                             previous -> snapshotAt(durableIndex, previous));
         } catch (IOException e) {
             throw new UncheckedIOException("snapshot file: " + e.getMessage(), e);
@@ -193,12 +190,12 @@ public final class LogTruncator {
         wal.markSnapshot(
                 saved.metadata(),
                 () -> {
-                    apply.forgetBelow(durableIndex);
+                    applyLoop.forgetBelow(durableIndex);
                     log.info("saved snapshot to disk", "snapshot-index", durableIndex);
                 });
     }
 
-    private Snapshot snapshotAt(long durableIndex, long previous) {
+    private Snapshot snapshotAt(long durableIndex, long previousIndex) {
         log.info(
                 "triggering snapshot",
                 "local-member-id",
@@ -206,12 +203,12 @@ public final class LogTruncator {
                 "local-member-applied-index",
                 durableIndex,
                 "local-member-snapshot-index",
-                previous,
+                previousIndex,
                 "local-member-snapshot-count",
                 settings.snapshotCount(),
                 "snapshot-forced",
-                previous < leastIndex);
-        ClusterView view = apply.viewAt(durableIndex);
+                previousIndex < requestedSnapshotIndex);
+        ClusterView view = applyLoop.viewAt(durableIndex);
         return new Snapshot(
                 Bytes.utf8(V2Store.write(view)),
                 new SnapshotMetadata(view.confState(), durableIndex, term(durableIndex)));
@@ -234,16 +231,17 @@ public final class LogTruncator {
     void saveIfUrgent(long appliedIndex) {
         // The apply loop waits for the checkpoint, so writers cannot outrun the release of files.
         boolean isLogLarge =
-                apply.appliedBytes() - forcedAtBytes
-                        > settings.fileBytesMax().getAsLong() / FILE_PARTS;
+                applyLoop.appliedBytes() - appliedBytesAtForcedSnapshot
+                        > settings.fileBytesMax().getAsLong() / FILE_BYTES_DIVISOR;
         if (isVersionLowered
                 || isLogLarge
-                || (settings.isExact()
-                        && appliedIndex - order.newestIndex() > settings.snapshotCount())) {
+                || (settings.forcesCheckpoints()
+                        && appliedIndex - snapshotSequencer.newestIndex()
+                                > settings.snapshotCount())) {
             isVersionLowered = false;
-            forcedAtBytes = apply.appliedBytes();
-            leastIndex = appliedIndex;
-            apply.checkpoint();
+            appliedBytesAtForcedSnapshot = applyLoop.appliedBytes();
+            requestedSnapshotIndex = appliedIndex;
+            applyLoop.checkpoint();
         }
     }
 
@@ -253,155 +251,169 @@ public final class LogTruncator {
      *
      * @param freesFiles whether to take a snapshot, so that the older files can be deleted
      */
-    void shrink(long appliedIndex, long confirmedIndex, boolean freesFiles) {
-        if (appliedIndex != restoredAt) {
-            long unneeded = Math.min(confirmedIndex, storage.excessUpTo(QUIET_BYTES));
-            compact(retention.floor(progress.get(), unneeded), appliedIndex);
-            keptBytes = storage.bytes();
-            tailCutBytes = keptBytes;
+    void shrink(long appliedIndex, long raftAppliedIndex, boolean freesFiles) {
+        if (appliedIndex != lastRestoreIndex) {
+            long unneededUpTo =
+                    Math.min(raftAppliedIndex, memoryStorage.excessUpTo(BYTES_AFTER_SHRINK));
+            compact(retention.truncationLimit(progress.get(), unneededUpTo), appliedIndex);
+            bytesAfterTrim = memoryStorage.bytes();
+            bytesAfterTailCut = bytesAfterTrim;
         }
         if (freesFiles && appliedIndex > 0) {
-            leastIndex = appliedIndex;
-            apply.checkpoint();
+            requestedSnapshotIndex = appliedIndex;
+            applyLoop.checkpoint();
         }
         wal.shrink(freesFiles ? appliedIndex : 0);
     }
 
     /** Call this when a leader's snapshot has replaced the state. */
     void restored(long index) {
-        restoredAt = index;
-        trimmedAt = index;
+        lastRestoreIndex = index;
+        lastTrimIndex = index;
     }
 
     /**
-     * Drops entries from memory that no follower will need, or that take too much memory. Entries
-     * that are not applied yet always stay. If a follower is being sent a snapshot, the entries
-     * that it needs next also stay, as long as there is room. Packs the applied entries that stay,
-     * except for a short tail if the files serve slow followers.
+     * Drops entries from memory if no follower will need them, or if they take too much memory.
+     * Entries that are not applied yet always stay. If a follower is being sent a snapshot, the
+     * entries that it needs next also stay, as long as there is room.
      *
-     * @param confirmedIndex the last entry that raft knows to be applied; it may read later ones
+     * <p>Then packs the remaining applied entries. If slow followers can be served from the files,
+     * the tail stays unpacked.
+     *
+     * @param raftAppliedIndex the last entry that raft knows to be applied; it may read later ones
      */
-    void trim(long appliedIndex, long confirmedIndex) {
-        if (appliedIndex == restoredAt) {
+    void trim(long appliedIndex, long raftAppliedIndex) {
+        if (appliedIndex == lastRestoreIndex) {
             // The log in memory is still the old one, or the log writer is just replacing it.
             return;
         }
-        dropUnneeded(appliedIndex, confirmedIndex);
-        long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes().getAsLong() / SLACK_SHARE);
-        long now = tiers.nowNanos();
-        boolean hasTailAged = now - ageNanos >= TAIL_NANOS;
-        if (confirmedIndex - packedAt < PACK_STEP
+        dropUnneeded(appliedIndex, raftAppliedIndex);
+        long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes().getAsLong() / SLACK_DIVISOR);
+        long now = tieredStorage.nowNanos();
+        boolean hasTailAged = now - ageMarkNanos >= TAIL_NANOS;
+        // Go on only if enough entries, time or bytes have accumulated since the last cut of the
+        // tail.
+        if (raftAppliedIndex - lastPackIndex < PACK_STEP
                 && !hasTailAged
-                && storage.bytes() - tailCutBytes < tailBytes / 2) {
+                && memoryStorage.bytes() - bytesAfterTailCut < tailBytes / 2) {
             return;
         }
-        packedAt = confirmedIndex;
+        lastPackIndex = raftAppliedIndex;
         // The entries up to this index are packed or dropped. The later ones are the tail.
-        long old = confirmedIndex;
-        if (tiers.hasFiles()) {
-            old = Math.clamp(storage.beforeNewest(tailBytes), old - TAIL_ENTRIES, old);
+        long lastBeforeTail = raftAppliedIndex;
+        if (tieredStorage.hasFiles()) {
+            lastBeforeTail =
+                    Math.clamp(
+                            memoryStorage.beforeNewest(tailBytes),
+                            lastBeforeTail - TAIL_ENTRIES,
+                            lastBeforeTail);
         }
-        if (tiers.canReplaceMemory(tailBytes)) {
-            old = Math.max(old, hasTailAged ? Math.min(ageIndex, confirmedIndex) : 0);
-            leaveToFiles(Math.min(old, storedByLaggingFollowers()), appliedIndex);
+        if (tieredStorage.canDropToFiles(tailBytes)) {
+            lastBeforeTail =
+                    Math.max(
+                            lastBeforeTail,
+                            hasTailAged ? Math.min(ageMarkIndex, raftAppliedIndex) : 0);
+            dropEntriesHeldInFiles(Math.min(lastBeforeTail, lowestLaggingMatch()), appliedIndex);
         }
         if (hasTailAged) {
-            ageIndex = confirmedIndex;
-            ageNanos = now;
+            ageMarkIndex = raftAppliedIndex;
+            ageMarkNanos = now;
         }
-        storage.pack(old);
-        tailCutBytes = storage.bytes();
+        memoryStorage.pack(lastBeforeTail);
+        bytesAfterTailCut = memoryStorage.bytes();
     }
 
     /**
-     * The last entry that every follower which is behind has stored, so that none needs it from
-     * memory. The leader's knowledge is up to a tick old, so a follower that had been sent
-     * everything at that tick counts as one that keeps up.
+     * The lowest match index of the followers that are behind; {@code Long.MAX_VALUE} if none is.
+     * The leader's knowledge is up to a tick old, so a follower that had been sent everything at
+     * that tick does not count as behind.
      */
-    private long storedByLaggingFollowers() {
+    private long lowestLaggingMatch() {
         SortedMap<Long, ProgressStatus> members = progress.get();
         ProgressStatus own = members.get(settings.localId());
-        long sent = Long.MAX_VALUE;
+        long lowestMatch = Long.MAX_VALUE;
         for (ProgressStatus member : members.values()) {
             if (member.state() != ReplicationState.REPLICATE
                     || (own != null && member.next() <= own.match())) {
-                sent = Math.min(sent, member.match());
+                lowestMatch = Math.min(lowestMatch, member.match());
             }
         }
-        return sent;
+        return lowestMatch;
     }
 
     /**
      * Drops the entries up to an index from memory, since followers can get them from the files.
      */
-    private void leaveToFiles(long index, long appliedIndex) {
-        droppedBytes += storage.bytesUpTo(index);
-        droppedEntries += Math.max(0, index + 1 - storage.firstIndex());
+    private void dropEntriesHeldInFiles(long index, long appliedIndex) {
+        droppedBytes += memoryStorage.bytesUpTo(index);
+        droppedEntries += Math.max(0, index + 1 - memoryStorage.firstIndex());
         compact(index, appliedIndex);
         if (droppedBytes > settings.spareBytes().getAsLong()) {
             if (droppedEntries <= settings.catchUpEntries()) {
                 // Ask for a snapshot: the entries are large, and a restart needs memory for all
                 // entries since the last snapshot.
-                leastIndex = Math.max(leastIndex, index);
+                requestedSnapshotIndex = Math.max(requestedSnapshotIndex, index);
             }
             droppedBytes = 0;
             droppedEntries = 0;
         }
     }
 
-    private void dropUnneeded(long appliedIndex, long confirmedIndex) {
+    private void dropUnneeded(long appliedIndex, long raftAppliedIndex) {
         long bytesMax = settings.catchUpBytes().getAsLong();
         long spareBytes = settings.spareBytes().getAsLong();
-        long bytes = storage.bytes();
-        boolean isTooLarge = bytes > bytesMax + bytesMax / SLACK_SHARE;
-        boolean hasGrown = bytes > Math.max(spareBytes, keptBytes) + spareBytes / SLACK_SHARE;
-        long step = settings.isExact() ? settings.snapshotCount() : TRIM_STEP;
-        if (appliedIndex - trimmedAt < step && !isTooLarge && !hasGrown) {
+        long bytes = memoryStorage.bytes();
+        boolean isTooLarge = bytes > bytesMax + bytesMax / SLACK_DIVISOR;
+        boolean hasGrown =
+                bytes > Math.max(spareBytes, bytesAfterTrim) + spareBytes / SLACK_DIVISOR;
+        long step = settings.forcesCheckpoints() ? settings.snapshotCount() : TRIM_STEP;
+        if (appliedIndex - lastTrimIndex < step && !isTooLarge && !hasGrown) {
             return;
         }
-        trimmedAt = appliedIndex;
-        // Entries up to excess must go, even if a follower needs them. Entries up to surplus go if
-        // no follower lacks them.
-        long excess = Math.min(appliedIndex, storage.excessUpTo(bytesMax));
-        long surplus = Math.min(appliedIndex, storage.excessUpTo(spareBytes));
+        lastTrimIndex = appliedIndex;
+        // Entries up to mustDropIndex go even if a follower needs them. Entries up to mayDropIndex
+        // go if no follower lacks them.
+        long mustDropIndex = Math.min(appliedIndex, memoryStorage.excessUpTo(bytesMax));
+        long mayDropIndex = Math.min(appliedIndex, memoryStorage.excessUpTo(spareBytes));
         if (isTooLarge || hasGrown) {
             // Ask for a snapshot, because a restart reads all entries since the last snapshot, and
             // needs memory for them.
-            leastIndex = Math.max(leastIndex, surplus);
+            requestedSnapshotIndex = Math.max(requestedSnapshotIndex, mayDropIndex);
         }
         SortedMap<Long, ProgressStatus> members = progress.get();
         for (ProgressStatus member : members.values()) {
-            surplus = Math.min(surplus, member.match());
+            mayDropIndex = Math.min(mayDropIndex, member.match());
         }
-        long unneeded = Math.max(surplus, appliedIndex - settings.catchUpEntries());
-        long compactIndex = Math.max(retention.floor(members, unneeded), excess);
-        compact(Math.min(compactIndex, confirmedIndex), appliedIndex);
-        keptBytes = storage.bytes();
+        long unneededUpTo = Math.max(mayDropIndex, appliedIndex - settings.catchUpEntries());
+        long compactIndex =
+                Math.max(retention.truncationLimit(members, unneededUpTo), mustDropIndex);
+        compact(Math.min(compactIndex, raftAppliedIndex), appliedIndex);
+        bytesAfterTrim = memoryStorage.bytes();
     }
 
     private void compact(long compactIndex, long appliedIndex) {
-        if (compactIndex < storage.firstIndex()) {
+        if (compactIndex < memoryStorage.firstIndex()) {
             return;
         }
         try {
-            if (storage.snapshot().index() < appliedIndex) {
+            if (memoryStorage.snapshot().index() < appliedIndex) {
                 // The snapshot's data is created when it is sent, from the state at that time.
-                storage.createSnapshot(
-                        appliedIndex, apply.viewAt(appliedIndex).confState(), /* data= */ null);
+                memoryStorage.createSnapshot(
+                        appliedIndex, applyLoop.viewAt(appliedIndex).confState(), /* data= */ null);
             }
-            tiers.compact(compactIndex);
+            tieredStorage.compact(compactIndex);
         } catch (StorageException e) {
             throw new IllegalStateException("log in memory: " + e.getMessage(), e);
         }
     }
 
     private long term(long index) {
-        OptionalLong applied = apply.termAt(index);
+        OptionalLong applied = applyLoop.termAt(index);
         if (applied.isPresent()) {
             return applied.getAsLong();
         }
         try {
-            return storage.term(index);
+            return memoryStorage.term(index);
         } catch (StorageException e) {
             throw new IllegalStateException("term of applied entry " + index, e);
         }

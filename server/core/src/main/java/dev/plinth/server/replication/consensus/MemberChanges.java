@@ -17,8 +17,10 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Takes a membership change from its proposal to its result. Each method says which thread calls
- * it.
+ * Takes a membership change from its proposal to its result. The raft loop proposes the change once
+ * there is a leader. The apply loop later reports whether it has applied or rejected the change.
+ * This class passes that on to raft, and completes the change's {@link Waiter}. Each method says
+ * which thread calls it.
  */
 public final class MemberChanges {
     /** Receives the result of a membership change. */
@@ -30,15 +32,15 @@ public final class MemberChanges {
         void failed(RefusedException reason);
     }
 
-    private record Waiting(Waiter waiter, long deadlineNanos) {}
+    private record PendingChange(Waiter waiter, long deadlineNanos) {}
 
     private final RaftInbox inbox;
     private final StatusPublisher publisher;
     private final WalWriter wal;
-    private final Map<Long, Waiting> waiting = new ConcurrentHashMap<>();
+    private final Map<Long, PendingChange> pendingById = new ConcurrentHashMap<>();
 
     /** Changes that wait for a leader. Only for the raft loop. */
-    private final Queue<ConfChange> proposed = new ArrayDeque<>();
+    private final Queue<ConfChange> unproposed = new ArrayDeque<>();
 
     /** The tasks that complete the changes in the current batch. Only for the apply loop. */
     private final List<Runnable> completions = new ArrayList<>();
@@ -54,28 +56,28 @@ public final class MemberChanges {
      * thread.
      */
     void propose(ConfChange change, Waiter waiter, long deadlineNanos) {
-        waiting.put(change.id(), new Waiting(waiter, deadlineNanos));
-        inbox.add(_ -> proposed.add(change));
+        pendingById.put(change.id(), new PendingChange(waiter, deadlineNanos));
+        inbox.add(_ -> unproposed.add(change));
     }
 
     /** Passes the waiting changes to raft, if it accepts proposals. Only for the raft loop. */
-    void append(RawNode node, long nowNanos) {
-        if (proposed.isEmpty()) {
+    void proposeWaiting(RawNode node, long nowNanos) {
+        if (unproposed.isEmpty()) {
             return;
         }
-        proposed.removeIf(change -> !isInTime(change, nowNanos));
-        while (!proposed.isEmpty() && node.takesProposals()) {
-            ConfChange next = proposed.remove();
+        unproposed.removeIf(change -> !isInTime(change, nowNanos));
+        while (!unproposed.isEmpty() && node.takesProposals()) {
+            ConfChange next = unproposed.remove();
             try {
                 node.proposeConfChange(next);
             } catch (RaftException e) {
-                fail(next.id(), RefusedException.unmapped(String.valueOf(e.getMessage())));
+                fail(next.id(), RefusedException.withUnknownStatus(String.valueOf(e.getMessage())));
             }
         }
     }
 
     private boolean isInTime(ConfChange change, long nowNanos) {
-        Waiting found = waiting.get(change.id());
+        PendingChange found = pendingById.get(change.id());
         return found != null && found.deadlineNanos() - nowNanos > 0;
     }
 
@@ -88,7 +90,7 @@ public final class MemberChanges {
      *
      * @param removalDurable runs on the raft loop once a removal is complete
      */
-    void applied(long index, ConfChange change, ClusterView view, Runnable removalDurable) {
+    void onApplied(long index, ConfChange change, ClusterView view, Runnable removalDurable) {
         tellRaft(
                 index,
                 change,
@@ -96,7 +98,7 @@ public final class MemberChanges {
                     if (change.type() == ConfChangeType.REMOVE_NODE) {
                         removalDurable.run();
                     }
-                    Waiting found = waiting.remove(change.id());
+                    PendingChange found = pendingById.remove(change.id());
                     if (found != null) {
                         found.waiter().applied(view.list());
                     }
@@ -104,7 +106,7 @@ public final class MemberChanges {
     }
 
     /** Tells raft that a committed change has no effect. Only for the apply loop. */
-    void rejected(long index, ConfChange change, RefusedException reason) {
+    void onRejected(long index, ConfChange change, RefusedException reason) {
         // raft ignores a change for node 0.
         tellRaft(
                 index,
@@ -116,15 +118,15 @@ public final class MemberChanges {
         inbox.add(node -> publisher.membersChanged(node.applyConfChange(index, change)));
         // A removal completes through the inbox, so that the responses to earlier appends are sent
         // before the removed member is disconnected.
-        Runnable afterSync = () -> wal.sync(() -> inbox.add(_ -> done.run()));
-        completions.add(change.type() == ConfChangeType.REMOVE_NODE ? afterSync : done);
+        Runnable syncThenComplete = () -> wal.sync(() -> inbox.add(_ -> done.run()));
+        completions.add(change.type() == ConfChangeType.REMOVE_NODE ? syncThenComplete : done);
     }
 
     /**
      * Completes the changes of a batch. Call this after telling raft that the batch is applied:
      * until then, raft ignores further changes. Only for the apply loop.
      */
-    void batchApplied() {
+    void onBatchApplied() {
         while (!completions.isEmpty()) {
             Runnable completion = completions.removeFirst();
             inbox.add(_ -> completion.run());
@@ -132,23 +134,23 @@ public final class MemberChanges {
     }
 
     /** Takes over the members from a leader's snapshot. Only for the apply loop. */
-    void restored(ConfState members) {
+    void onRestored(ConfState members) {
         inbox.add(_ -> publisher.membersChanged(members));
     }
 
     /** Any thread. */
     boolean hasWaiters() {
-        return !waiting.isEmpty();
+        return !pendingById.isEmpty();
     }
 
     /** Fails all waiters. Any thread. */
     void failAll(RefusedException reason) {
-        waiting.keySet().forEach(id -> fail(id, reason));
+        pendingById.keySet().forEach(id -> fail(id, reason));
     }
 
     /** Fails the waiters whose deadline has passed. Any thread. */
     void expire(long nowNanos) {
-        waiting.forEach((id, found) -> {
+        pendingById.forEach((id, found) -> {
             if (found.deadlineNanos() - nowNanos <= 0) {
                 fail(id, RefusedException.of(EtcdError.TIMEOUT));
             }
@@ -156,7 +158,7 @@ public final class MemberChanges {
     }
 
     private void fail(long changeId, RefusedException reason) {
-        Waiting found = waiting.remove(changeId);
+        PendingChange found = pendingById.remove(changeId);
         if (found != null) {
             found.waiter().failed(reason);
         }

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * Passes the other members' messages, and the transport's reports about them, to raft. On a leader,
  * forwarded proposals wait for the next batch like the leader's own proposals. Clients that use all
  * members would otherwise bypass the {@link ProposalPacer} with most of their writes.
+ *
+ * <p>This class also tells the raft loop when to campaign before the election timeout, which {@link
+ * FastFailover} decides.
  */
 final class PeerInput implements MessageReceiver {
     private final RaftInbox inbox;
@@ -31,8 +34,8 @@ final class PeerInput implements MessageReceiver {
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final ForwardedProposals forwarded;
 
-    /** A finished arrival, which the next {@link #receive} reuses to save an allocation. */
-    private final AtomicReference<@Nullable Arrival> spare = new AtomicReference<>();
+    /** A processed batch, which the next {@link #receive} reuses to save an allocation. */
+    private final AtomicReference<@Nullable MessageBatch> reusableBatch = new AtomicReference<>();
 
     PeerInput(
             RaftInbox inbox,
@@ -57,28 +60,30 @@ final class PeerInput implements MessageReceiver {
     }
 
     @Override
-    public boolean receive(List<Message> messages, Runnable taken) {
-        Arrival unused = spare.getAndSet(null);
-        Arrival arrival = unused == null ? new Arrival() : unused;
-        arrival.messages = messages;
-        arrival.taken = taken;
-        arrival.contactEpoch = quiescence.contactEpoch();
-        arrival.receivedNanos = clock.monotonicNanos();
-        return inbox.offerFromPeer(arrival);
+    public boolean receive(List<Message> messages, Runnable onDequeued) {
+        MessageBatch unused = reusableBatch.getAndSet(null);
+        MessageBatch batch = unused == null ? new MessageBatch() : unused;
+        batch.messages = messages;
+        batch.onDequeued = onDequeued;
+        batch.contactEpoch = quiescence.contactEpoch();
+        batch.receivedNanos = clock.monotonicNanos();
+        return inbox.offerFromPeer(batch);
     }
 
     /** The messages of one read from a socket. */
-    private final class Arrival implements RaftInbox.Command {
+    private final class MessageBatch implements RaftInbox.Command {
         List<Message> messages = List.of();
-        Runnable taken = () -> {};
+        Runnable onDequeued = () -> {};
         long receivedNanos;
+
+        /** How often the connections to peers had changed when the messages arrived. */
         long contactEpoch;
 
         @Override
         public void run(RawNode node) {
             for (int i = 0; i < messages.size(); i++) {
                 Message message = messages.get(i);
-                failover.heard(message);
+                failover.onMessage(message);
                 if (message.type() == MessageType.PROP) {
                     forwarded.add(message, ApplyBacklog.bytesOf(message.entries()), receivedNanos);
                 } else if (isAccepted(node, message)) {
@@ -86,18 +91,20 @@ final class PeerInput implements MessageReceiver {
                 }
                 quiescence.received(message, contactEpoch);
             }
-            taken.run();
+            onDequeued.run();
             messages = List.of();
-            spare.set(this);
+            reusableBatch.set(this);
         }
     }
 
     /**
-     * How many forwarded entries wait, or the number of entries in a full batch if their bytes fill
-     * one. Only for the raft loop.
+     * How many forwarded entries wait. If their bytes already fill a batch, this returns the entry
+     * count of a full batch instead. Only for the raft loop.
      */
     int waitingProposals() {
-        return forwarded.hasFullBatch() ? ProposalPacer.FULL_BATCH_ENTRIES : forwarded.entries();
+        return forwarded.hasFullBatch()
+                ? ProposalPacer.FULL_BATCH_ENTRIES
+                : forwarded.queuedEntries();
     }
 
     /** Passes forwarded proposals to raft. Returns their number. Only for the raft loop. */
@@ -113,39 +120,40 @@ final class PeerInput implements MessageReceiver {
         return switch (message.type()) {
             // Even an empty append is work for the log writer. Dropping one is safe, because raft
             // repeats appends.
-            case APP -> !wal.isBehind() && backlog.admitsAppend(message);
-            // Both tests return true if raft may see the request. They filter votes during an
-            // election that has begun before the timeout.
+            case APP -> !wal.isBehind() && backlog.tryAdmitAppend(message);
+            // The fast failover begins an election before the timeout, and filters the requests for
+            // votes in it.
             case PRE_VOTE, VOTE ->
-                    failover.mayConsider(message) && failover.givesWay(node, message);
-            // A "call" is a response that only wakes this member of an idle group.
-            case HEARTBEAT_RESP -> !quiescence.isCall(message);
+                    failover.mayConsider(message) && failover.admitRivalRequest(node, message);
+            // A peer wakes a quiescent (idle) group with a special heartbeat response, which is not
+            // meant for raft.
+            case HEARTBEAT_RESP -> !quiescence.isWakeUp(message);
             default -> true;
         };
     }
 
     @Override
     public void unreachable(long memberId) {
-        inbox.hint(node -> node.reportUnreachable(memberId));
+        inbox.addIfRoom(node -> node.reportUnreachable(memberId));
     }
 
     @Override
-    public void ended(long memberId) {
-        inbox.hint(node ->
-                failover.ended(
+    public void processEnded(long memberId) {
+        inbox.addIfRoom(node ->
+                failover.onProcessEnded(
                         node, memberId, publisher.members(), isInContact, quiescence::isCold));
     }
 
     @Override
-    public void removed(long peerId) {
-        inbox.hint(_ ->
-                removalShutdown.told(
+    public void removalReportedBy(long peerId) {
+        inbox.addIfRoom(_ ->
+                removalShutdown.onRemovalReported(
                         /* isByVoter= */ !publisher.members().learners().contains(peerId)));
     }
 
     @Override
     public void connected(long memberId) {
-        inbox.hint(node -> deliveries.reconnected(node, memberId));
+        inbox.addIfRoom(node -> deliveries.reconnected(node, memberId));
     }
 
     @Override
@@ -166,11 +174,11 @@ final class PeerInput implements MessageReceiver {
     }
 
     /**
-     * Says that this raft group is one of many in the process. Each group then campaigns in its own
-     * order of members, which spreads the new leaders.
+     * Varies the order in which members campaign by the ID of the raft group. With many groups in
+     * the process, that spreads their new leaders over the members.
      */
-    void amongMany(long groupId) {
-        failover.amongMany(groupId);
+    void varyCampaignOrderBy(long groupId) {
+        failover.varyCampaignOrderBy(groupId);
     }
 
     /** Lets this member campaign without waiting for the first election timeout. */
@@ -183,9 +191,12 @@ final class PeerInput implements MessageReceiver {
         return failover.plansCampaign();
     }
 
-    /** Whether the leader was given up before the election timeout. Only for the raft loop. */
+    /**
+     * Whether this member has declared its leader lost before the election timeout. Only for the
+     * raft loop.
+     */
     boolean isLeaderLostEarly() {
-        return failover.isEarly();
+        return failover.hasLostLeaderEarly();
     }
 
     /**

@@ -27,8 +27,8 @@ public interface PeerTransport {
 
     /**
      * Adapts the connections to the cluster's members: adds or updates those in the view, and
-     * closes connections to removed members. It keeps members that the view does not know, because
-     * a joining member hears of the others before its log mentions them.
+     * closes connections to removed members. Connections to members that the view does not know
+     * stay open, because a joining member hears of the others before its log mentions them.
      */
     void setMembers(ClusterView view);
 

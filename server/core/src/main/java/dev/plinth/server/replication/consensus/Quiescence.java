@@ -21,56 +21,59 @@ import org.jspecify.annotations.Nullable;
  * Decides when a member of an idle raft group, which is a keyspace, may quiesce: stop its ticks and
  * heartbeats. Raft is safe with any clock, so a mistake here could only delay an election.
  *
- * <p>If the connected members have the whole log, the leader numbers its heartbeats with a
- * <em>round</em>. An idle follower returns the number and quiesces. The leader quiesces when all of
- * them have. Any other message, any waiting request and any change of the connections ends the
- * round for the member that sees it. The others learn of it in the ordinary way: a leader sends
- * heartbeats again, and a follower that gets none <em>calls</em> for them, and campaigns if they
- * still do not come.
+ * <p>If the connected members have the whole log, the leader begins a <em>round</em>, and puts the
+ * round's number into the heartbeats. An idle follower echoes the number and quiesces. The leader
+ * quiesces when all connected followers have done so.
+ *
+ * <p>A member leaves the round on any other message, any waiting request and any change of the
+ * connections. A leader then sends heartbeats again. A follower that then gets no heartbeats sends
+ * the leader a <em>wake-up</em>, and campaigns if they still do not come.
  *
  * <p>A member also quiesces while it has neither a leader nor contact with a majority.
  *
- * <p>The round travels in the field {@code vote}, and a call is a rejected heartbeat response. Raft
- * itself uses neither. Only for the raft loop, except where a method says so.
+ * <p>The round's number travels in the field {@code vote}, and a wake-up is a rejected heartbeat
+ * response. Raft itself uses neither. Only for the raft loop, except where a method says so.
  */
 final class Quiescence {
     /**
-     * How many ticks the leader waits after a change before it begins a round. One heartbeat finds
-     * out which members can commit and read in one round trip, and the next one tells all members.
+     * How many ticks the leader waits after a change before it begins a round. It needs one
+     * heartbeat to find out which members can use Plinth's one-round-trip commits and reads, and a
+     * second one to tell all members.
      */
     private static final int SETTLING_TICKS = 2;
 
     /**
-     * After this many ticks without a heartbeat, a follower calls its leader. A leader that has
-     * woken together with the follower sends a heartbeat after one tick, and so is not called.
+     * After this many ticks without a heartbeat, a follower sends its leader a wake-up. A leader
+     * that has woken together with the follower sends a heartbeat after one tick, and so gets no
+     * wake-up.
      */
-    private static final int CALL_TICKS = 2;
+    private static final int WAKE_LEADER_TICKS = 2;
 
     private final RawNode node;
     private final long localId;
     private final StatusPublisher publisher;
 
-    /** After this many ticks without a heartbeat, a follower calls all members, once. */
-    private final int callAllTicks;
+    /** After this many ticks without a heartbeat, a follower sends all members a wake-up, once. */
+    private final int wakeAllTicks;
 
     private final BooleanSupplier needsTicks;
     private final AtomicLong contactEpoch = new AtomicLong();
 
-    /** The followers that have not returned this leader's round yet. */
-    private final Set<Long> awaited = new HashSet<>();
+    /** The followers that have not echoed the number of this leader's round yet. */
+    private final Set<Long> awaitedFollowers = new HashSet<>();
 
     private PeerTransport transport = PeerTransport.NONE;
     private volatile boolean isAllowed;
     private @Nullable Round round;
     private long roundsBegun;
-    private @Nullable Circumstances settled;
-    private int settlingTicks;
+    private @Nullable GroupState lastGroupState;
+    private int settlingTicksLeft;
     private int silentTicks;
 
     /** Who belongs to the group, who leads it, and who is in contact. */
-    private record Circumstances(long term, long leaderId, ConfState members, long contactEpoch) {}
+    private record GroupState(long term, long leaderId, ConfState members, long contactEpoch) {}
 
-    private record Round(long number, long lastIndex, Circumstances circumstances) {}
+    private record Round(long number, long lastIndex, GroupState groupState) {}
 
     /**
      * Creates the rules for one group. They have no effect until {@link #allow}.
@@ -85,7 +88,7 @@ final class Quiescence {
         this.node = node;
         this.localId = node.basicStatus().id();
         this.publisher = publisher;
-        this.callAllTicks = Math.max(CALL_TICKS + 1, electionTicks / 2);
+        this.wakeAllTicks = Math.max(WAKE_LEADER_TICKS + 1, electionTicks / 2);
         this.needsTicks = needsTicks;
     }
 
@@ -98,7 +101,7 @@ final class Quiescence {
         return isAllowed;
     }
 
-    void connect(PeerTransport peers) {
+    void setTransport(PeerTransport peers) {
         transport = peers;
     }
 
@@ -115,12 +118,15 @@ final class Quiescence {
         return contactEpoch.get();
     }
 
-    /** Whether this member needs no tick until its next turn. Call this at the end of a turn. */
-    boolean holds() {
+    /**
+     * Whether this member may stop ticking until something wakes it. Call this at the end of each
+     * turn of the raft loop.
+     */
+    boolean mayQuiesce() {
         if (publisher.status().leaderId() == 0) {
             return !hasMajorityInContact() && !needsTicks.getAsBoolean();
         }
-        return currentRound() != null && awaited.isEmpty();
+        return currentRound() != null && awaitedFollowers.isEmpty();
     }
 
     /**
@@ -128,10 +134,10 @@ final class Quiescence {
      * began.
      */
     private @Nullable Round currentRound() {
-        Round begun = round;
-        if (begun != null
-                && (node.lastIndex() != begun.lastIndex()
-                        || !begun.circumstances().equals(circumstances())
+        Round current = round;
+        if (current != null
+                && (node.lastIndex() != current.lastIndex()
+                        || !current.groupState().equals(groupState())
                         || !node.takesProposals()
                         || needsTicks.getAsBoolean())) {
             round = null;
@@ -139,8 +145,8 @@ final class Quiescence {
         return round;
     }
 
-    private Circumstances circumstances() {
-        return new Circumstances(
+    private GroupState groupState() {
+        return new GroupState(
                 node.term(), publisher.status().leaderId(), publisher.members(), contactEpoch());
     }
 
@@ -148,6 +154,7 @@ final class Quiescence {
         return id == localId || transport.connectedSinceNanos(id).isPresent();
     }
 
+    /** Whether a member's process is still warming up. */
     boolean isCold(long id) {
         return transport.isCold(id);
     }
@@ -163,19 +170,19 @@ final class Quiescence {
         }
         long leaderId = publisher.status().leaderId();
         if (node.isLeader()) {
-            offerRound();
-        } else if (leaderId != 0 && leaderId != localId && ++silentTicks >= CALL_TICKS) {
+            beginRoundIfIdle();
+        } else if (leaderId != 0 && leaderId != localId && ++silentTicks >= WAKE_LEADER_TICKS) {
             // A leader may hang while its connection stays open. So the other followers are woken
             // too, because they would not vote while they are quiescent.
-            call(silentTicks == callAllTicks ? others() : Stream.of(leaderId));
+            sendWakeUps(silentTicks == wakeAllTicks ? others() : Stream.of(leaderId));
         }
     }
 
-    private void offerRound() {
-        Circumstances now = circumstances();
-        if (!now.equals(settled)) {
-            settled = now;
-            settlingTicks = SETTLING_TICKS;
+    private void beginRoundIfIdle() {
+        GroupState state = groupState();
+        if (!state.equals(lastGroupState)) {
+            lastGroupState = state;
+            settlingTicksLeft = SETTLING_TICKS;
         }
         long last = node.lastIndex();
         boolean isQuiet = node.appliedIndex() == last && hasMajorityInContact();
@@ -188,17 +195,17 @@ final class Quiescence {
             if (member.getKey() != localId) {
                 followers.add(member.getKey());
                 if (member.getValue().state() != ReplicationState.REPLICATE) {
-                    settlingTicks = SETTLING_TICKS;
+                    settlingTicksLeft = SETTLING_TICKS;
                 }
             }
         }
-        if (settlingTicks > 0 || !isQuiet) {
-            settlingTicks = Math.max(0, settlingTicks - 1);
+        if (settlingTicksLeft > 0 || !isQuiet) {
+            settlingTicksLeft = Math.max(0, settlingTicksLeft - 1);
             round = null;
         } else if (currentRound() == null) {
-            round = new Round(++roundsBegun, last, now);
-            awaited.clear();
-            awaited.addAll(followers);
+            round = new Round(++roundsBegun, last, state);
+            awaitedFollowers.clear();
+            awaitedFollowers.addAll(followers);
         }
     }
 
@@ -208,7 +215,7 @@ final class Quiescence {
      */
     void leadershipLost() {
         if (isAllowed) {
-            call(others());
+            sendWakeUps(others());
         }
     }
 
@@ -218,13 +225,13 @@ final class Quiescence {
                 .filter(id -> id != localId);
     }
 
-    private void call(Stream<Long> ids) {
-        Message.Builder call = Message.of(MessageType.HEARTBEAT_RESP).from(localId).reject(true);
-        transport.send(ids.map(id -> call.to(id).build()).toList());
+    private void sendWakeUps(Stream<Long> ids) {
+        Message.Builder wakeUp = Message.of(MessageType.HEARTBEAT_RESP).from(localId).reject(true);
+        transport.send(ids.map(id -> wakeUp.to(id).build()).toList());
     }
 
     /** Whether a heartbeat response only wakes this member, and is not for raft. */
-    boolean isCall(Message response) {
+    boolean isWakeUp(Message response) {
         return isAllowed && response.reject();
     }
 
@@ -232,14 +239,14 @@ final class Quiescence {
      * Puts the round's number into the heartbeats and their responses, by replacing them in {@code
      * messages}. Other messages end the round.
      */
-    void sending(List<Message> messages) {
+    void stampOutgoing(List<Message> messages) {
         for (int i = 0; round != null && i < messages.size(); i++) {
             Message message = messages.get(i);
-            if (isConfirmation(message)) {
+            if (isAppendAck(message)) {
                 continue;
             }
             Round current = currentRound();
-            if (current != null && carriesRound(message, current.circumstances().leaderId())) {
+            if (current != null && mayCarryRound(message, current.groupState().leaderId())) {
                 messages.set(i, message.toBuilder().vote(current.number()).build());
             } else {
                 round = null;
@@ -247,7 +254,7 @@ final class Quiescence {
         }
     }
 
-    private boolean carriesRound(Message message, long leaderId) {
+    private boolean mayCarryRound(Message message, long leaderId) {
         boolean isHeartbeat =
                 leaderId == localId
                         ? message.type() == MessageType.HEARTBEAT
@@ -260,7 +267,7 @@ final class Quiescence {
      * Whether a message confirms an append. A confirmation that says nothing new is only sent at
      * the next tick, so it may come after the start of a round, and must not end it.
      */
-    private static boolean isConfirmation(Message message) {
+    private static boolean isAppendAck(Message message) {
         return message.type() == MessageType.APP_RESP && !message.reject();
     }
 
@@ -279,16 +286,16 @@ final class Quiescence {
         if (isOfThisTerm && (type == MessageType.HEARTBEAT || type == MessageType.APP)) {
             silentTicks = 0;
         }
-        Round begun = round;
+        Round current = round;
         // The field vote has the round's number, or 0 if the message is not part of a round.
         if (message.vote() == 0 || !isOfThisTerm) {
-            round = isConfirmation(message) ? begun : null;
+            round = isAppendAck(message) ? current : null;
         } else if (type == MessageType.HEARTBEAT) {
-            var now = new Circumstances(node.term(), message.from(), publisher.members(), epoch);
-            round = new Round(message.vote(), node.lastIndex(), now);
-            awaited.clear();
-        } else if (begun != null && begun.number() == message.vote()) {
-            awaited.remove(message.from());
+            var state = new GroupState(node.term(), message.from(), publisher.members(), epoch);
+            round = new Round(message.vote(), node.lastIndex(), state);
+            awaitedFollowers.clear();
+        } else if (current != null && current.number() == message.vote()) {
+            awaitedFollowers.remove(message.from());
         }
     }
 }

@@ -10,7 +10,8 @@ import dev.plinth.server.observability.Log;
 import java.util.List;
 
 /**
- * Brings work from any thread to the raft node, and arranges a turn of the {@link RaftLoop} for it.
+ * Passes work from any thread to the raft node, and makes sure that the {@link RaftLoop} runs a
+ * <em>turn</em> (one iteration) for it. A {@link TurnPolicy} decides which thread runs that turn.
  * The commands run in the order in which they were added.
  */
 final class RaftInbox {
@@ -20,7 +21,7 @@ final class RaftInbox {
      * Beyond this, messages from peers are rejected, to leave room for the reports of the log
      * writer and the apply loop.
      */
-    private static final int COMMANDS_FOR_PEERS = COMMANDS_MAX / 2;
+    private static final int PEER_COMMANDS_MAX = COMMANDS_MAX / 2;
 
     /** A task that uses the node, in a turn of the raft loop. */
     interface Command {
@@ -44,7 +45,7 @@ final class RaftInbox {
         this.log = log;
     }
 
-    void wakeWith(AgentWaker newWaker) {
+    void setWaker(AgentWaker newWaker) {
         waker = newWaker;
     }
 
@@ -56,7 +57,7 @@ final class RaftInbox {
      * Chooses the {@link TurnPolicy} for a new status, by whether this member is the leader and
      * only member.
      */
-    void follow(RaftStatus status) {
+    void updateTurnPolicy(RaftStatus status) {
         policy = status.soleLeaderTerm() == 0 ? TurnPolicy.CLUSTER : TurnPolicy.ALONE;
     }
 
@@ -76,13 +77,13 @@ final class RaftInbox {
         wake();
     }
 
-    /** Reports an append that is durable. Call {@link #storedBatch} after the last one. */
+    /** Reports an append that is durable. Call {@link #endStoredBatch} after the last one. */
     void stored(Message append) {
         put(append);
     }
 
     /** Arranges a turn for the appends that {@link #stored} has reported. */
-    void storedBatch() {
+    void endStoredBatch() {
         policy.stored(waker);
     }
 
@@ -96,15 +97,18 @@ final class RaftInbox {
 
     /** Adds a peer's messages. Returns false if too much is waiting. */
     boolean offerFromPeer(Command command) {
-        if (commands.size() >= COMMANDS_FOR_PEERS || !commands.offer(command)) {
+        if (commands.size() >= PEER_COMMANDS_MAX || !commands.offer(command)) {
             return false;
         }
         requestArrived();
         return true;
     }
 
-    /** Adds a report that raft can do without, or that is repeated. A full inbox drops it. */
-    void hint(Command command) {
+    /**
+     * Adds a command that may be lost, because raft does not need it or it will be repeated. A full
+     * inbox drops it.
+     */
+    void addIfRoom(Command command) {
         if (commands.offer(command)) {
             wake();
         }
@@ -123,7 +127,7 @@ final class RaftInbox {
         for (Object next = commands.poll(); next != null; next = commands.poll()) {
             try {
                 if (next instanceof Message append) {
-                    output.stored(append);
+                    output.onStored(append);
                 } else if (next instanceof Command command) {
                     command.run(node);
                 } else {

@@ -60,7 +60,7 @@ public final class RaftLoop implements Agent {
             PeerInput peers,
             ProposalQueue proposals,
             ApplyBacklog backlog,
-            MemberChanges changes,
+            MemberChanges memberChanges,
             ReadIndexer reads,
             Quiescence quiescence) {}
 
@@ -79,7 +79,7 @@ public final class RaftLoop implements Agent {
     private final PeerInput peers;
     private final ProposalQueue proposals;
     private final ApplyBacklog backlog;
-    private final MemberChanges changes;
+    private final MemberChanges memberChanges;
     private final ReadIndexer reads;
     private final Quiescence quiescence;
     private final RaftOutput output;
@@ -87,20 +87,20 @@ public final class RaftLoop implements Agent {
     private final WalWriter wal;
     private final AppliedIndex applied;
     private final Log log;
-    private final StalledDiskHandover stalls;
+    private final StalledDiskHandover stalledDiskHandover;
     private final CommitTimes commitTimes = new CommitTimes();
     private final PendingRevocations revocations = new PendingRevocations();
     private ProposalPacer pacer = new ProposalPacer();
-    private LongConsumer ticked = _ -> {};
+    private LongConsumer tickListener = _ -> {};
     private long nextTickNanos;
 
     /**
      * Spreads the ticks of many raft groups over time, by delaying some. Null unless this is one of
      * many groups.
      */
-    private @Nullable TimerBudget budget;
+    private @Nullable TimerBudget tickBudget;
 
-    /** Whether the next tick is booked with the {@link #budget}. */
+    /** Whether the next tick is booked with the {@link #tickBudget}. */
     private boolean isTickBooked;
 
     /** How long after {@link #nextTickNanos} the budget allows the tick. */
@@ -114,7 +114,7 @@ public final class RaftLoop implements Agent {
     private volatile boolean isQuiescent;
     private volatile long committedIndex;
     private volatile long visibleIndex;
-    private volatile long confirmedIndex;
+    private volatile long raftAppliedIndex;
     private volatile ShortcutStatus shortcuts;
 
     /**
@@ -135,7 +135,7 @@ public final class RaftLoop implements Agent {
         this.node = node;
         this.committedIndex = committedIndex;
         this.visibleIndex = committedIndex;
-        this.confirmedIndex = node.appliedIndex();
+        this.raftAppliedIndex = node.appliedIndex();
         this.shortcuts = node.shortcutStatus();
         this.clock = timing.clock();
         this.timeline = timing.timeline();
@@ -145,7 +145,7 @@ public final class RaftLoop implements Agent {
         this.peers = input.peers();
         this.proposals = input.proposals();
         this.backlog = input.backlog();
-        this.changes = input.changes();
+        this.memberChanges = input.memberChanges();
         this.reads = input.reads();
         this.quiescence = input.quiescence();
         this.output = output;
@@ -153,7 +153,7 @@ public final class RaftLoop implements Agent {
         this.wal = wal;
         this.applied = applied;
         this.log = log;
-        this.stalls =
+        this.stalledDiskHandover =
                 new StalledDiskHandover(wal::writingNanos, electionNanos, quiescence::isCold, log);
         this.nextTickNanos = clock.monotonicNanos() + tickNanos;
         this.nextTurnNanos = nextTickNanos;
@@ -165,13 +165,13 @@ public final class RaftLoop implements Agent {
      */
     void connect(PeerTransport transport, AgentWaker waker, LongConsumer onTick) {
         output.connect(transport);
-        inbox.wakeWith(waker);
-        ticked = onTick;
+        inbox.setWaker(waker);
+        tickListener = onTick;
     }
 
     /** Lets a budget that many groups share delay this loop's ticks. Only before the start. */
-    void shareTicks(TimerBudget shared) {
-        budget = shared;
+    void useTickBudget(TimerBudget shared) {
+        tickBudget = shared;
     }
 
     /** Adds a listener for changes of the status, on the loop's thread. Only before the start. */
@@ -216,8 +216,8 @@ public final class RaftLoop implements Agent {
     }
 
     /**
-     * Whether followers could commit and read in one round trip at the last tick, or why not. Any
-     * thread.
+     * The status, at the last tick, of the shortcuts that let followers commit and read in one
+     * round trip: whether they were usable, or why not. Any thread.
      */
     public ShortcutStatus shortcuts() {
         return shortcuts;
@@ -226,8 +226,8 @@ public final class RaftLoop implements Agent {
     /**
      * The last entry that raft knows to be applied. raft may still read all later ones. Any thread.
      */
-    long confirmedIndex() {
-        return confirmedIndex;
+    long raftAppliedIndex() {
+        return raftAppliedIndex;
     }
 
     // --- called by any thread ---
@@ -267,7 +267,7 @@ public final class RaftLoop implements Agent {
         if (reads.isConfirmedSince(term, sinceNanos)) {
             barrier.passed();
         } else {
-            reads.addLeadership(barrier, deadlineNanos);
+            reads.addLeadershipCheck(barrier, deadlineNanos);
             inbox.requestArrived();
         }
     }
@@ -277,12 +277,12 @@ public final class RaftLoop implements Agent {
      * election has begun.
      */
     public void skipTicks(int ticks) {
-        inbox.add(target -> skip(target, ticks));
+        inbox.add(raftNode -> skip(raftNode, ticks));
     }
 
-    private void skip(RawNode target, int ticks) {
-        for (int i = 0; i < ticks && waitsForLeader(target); i++) {
-            target.tick();
+    private void skip(RawNode raftNode, int ticks) {
+        for (int i = 0; i < ticks && waitsForLeader(raftNode); i++) {
+            raftNode.tick();
         }
     }
 
@@ -290,10 +290,10 @@ public final class RaftLoop implements Agent {
      * Only a follower's wait may be shortened. For a candidate, the clock measures its own
      * election, so skipping ticks would start another one.
      */
-    private boolean waitsForLeader(RawNode target) {
+    private boolean waitsForLeader(RawNode raftNode) {
         return status().leaderId() == 0
-                && !target.hasReady()
-                && target.basicStatus().softState().role() == Role.FOLLOWER;
+                && !raftNode.hasReady()
+                && raftNode.basicStatus().softState().role() == Role.FOLLOWER;
     }
 
     /**
@@ -316,13 +316,13 @@ public final class RaftLoop implements Agent {
         return commitTimes;
     }
 
-    /** Passes raft's status to {@code taker}, on the loop's thread. */
-    void inspect(Consumer<Status> taker) {
-        inbox.add(target -> taker.accept(target.status()));
+    /** Passes raft's status to {@code consumer}, on the loop's thread. */
+    void inspect(Consumer<Status> consumer) {
+        inbox.add(raftNode -> consumer.accept(raftNode.status()));
     }
 
     void transferLeader(long memberId) {
-        inbox.add(target -> target.transferLeader(memberId));
+        inbox.add(raftNode -> raftNode.transferLeader(memberId));
     }
 
     // --- called by the loop's thread ---
@@ -362,42 +362,45 @@ public final class RaftLoop implements Agent {
             tick(now);
             done++;
         }
-        changes.append(node, now);
+        memberChanges.proposeWaiting(node, now);
         done += appendProposals(now);
-        done += askForReads(now);
+        done += requestReadIndex(now);
         while (node.hasReady()) {
             handleOutput(node.output());
             if (!node.hasReady()) {
                 // An inline turn must not block, and CLUSTER is the policy that never does.
-                output.startWorkers(isInline ? TurnPolicy.CLUSTER : inbox.policy());
+                output.scheduleWorkerTurns(isInline ? TurnPolicy.CLUSTER : inbox.policy());
             }
             done += 1 + runInbox();
         }
         backlog.turnEnded();
         planReads(now);
-        if (commitTimes.endsAt(committedIndex)) {
+        if (commitTimes.isTimedEntryCommitted(committedIndex)) {
             commitTimes.committed(clock.monotonicNanos());
         }
         if (quiescence.isAllowed()) {
-            planQuiescence(now);
+            quiesceOrBookNextTick(now);
         }
         return done;
     }
 
-    /** Stops the ticks, or lets them go on. Either way, the next turn decides again. */
-    private void planQuiescence(long now) {
-        boolean mayQuiesce = quiescence.holds();
+    /**
+     * Stops the ticks if the group is idle. Otherwise books the next tick with the budget, if there
+     * is one. The next turn decides again.
+     */
+    private void quiesceOrBookNextTick(long now) {
+        boolean mayQuiesce = quiescence.mayQuiesce();
         if (mayQuiesce) {
             // Do the last tick's chores now, because no tick will follow.
             output.tick();
             publisher.publishProgress();
             shortcuts = node.shortcutStatus();
-            output.forgetHeartbeats();
+            output.resetHeartbeatTiming();
             nextTurnNanos = now + QUIESCENT_NANOS;
-            forgetBooking();
-        } else if (budget != null && !isTickBooked) {
+            clearTickBooking();
+        } else if (tickBudget != null && !isTickBooked) {
             isTickBooked = true;
-            tickDelayNanos = budget.book(nextTickNanos);
+            tickDelayNanos = tickBudget.reserve(nextTickNanos);
             if (nextTurnNanos == nextTickNanos) {
                 nextTurnNanos = tickDueNanos();
             }
@@ -406,21 +409,21 @@ public final class RaftLoop implements Agent {
     }
 
     /**
-     * Returns when the next tick is due, including the budget's delay. Clients wait for a campaign,
-     * so the few ticks that lead up to it are never delayed.
+     * Returns when the next tick is due, including the budget's delay. While a campaign is planned,
+     * there is no delay, because clients are waiting for the new leader.
      */
     private long tickDueNanos() {
         return peers.plansCampaign() ? nextTickNanos : nextTickNanos + tickDelayNanos;
     }
 
-    private void forgetBooking() {
+    private void clearTickBooking() {
         isTickBooked = false;
         tickDelayNanos = 0;
     }
 
     private int runInbox() {
         int done = inbox.runAll(output);
-        confirmedIndex = node.appliedIndex();
+        raftAppliedIndex = node.appliedIndex();
         return done;
     }
 
@@ -430,19 +433,19 @@ public final class RaftLoop implements Agent {
             nextTickNanos += delayNanos;
             output.heartbeatsDelayed(delayNanos);
         }
-        forgetBooking();
+        clearTickBooking();
         if (inbox.policy() == TurnPolicy.CLUSTER) {
-            timeline.ticked(nextTickNanos, now, tickNanos);
+            timeline.recordTickIfLate(nextTickNanos, now, tickNanos);
         }
         if (!isStoringVote()) {
             node.tick();
         }
         output.tick();
-        stalls.tick(node);
+        stalledDiskHandover.tick(node);
         publisher.publishProgress();
         isCampaignWanted |= peers.tick(node, now);
-        ticked.accept(now);
-        proposals.forgetLate();
+        tickListener.accept(now);
+        proposals.dropAbandoned();
         revocations.forgetUpTo(applied.get());
         shortcuts = node.shortcutStatus();
         quiescence.tick();
@@ -456,7 +459,7 @@ public final class RaftLoop implements Agent {
         }
     }
 
-    private int askForReads(long now) {
+    private int requestReadIndex(long now) {
         RaftStatus status = status();
         return reads.doWork(status.leaderId() == 0 ? 0 : status.term(), committedIndex, now);
     }
@@ -474,7 +477,7 @@ public final class RaftLoop implements Agent {
      * batch. Returns how many were taken.
      */
     private int appendProposals(long now) {
-        boolean isPaced = status().isLeader() && inbox.policy().collectsWork;
+        boolean isPaced = status().isLeader() && inbox.policy().delaysForBatching;
         long appliedIndex = node.appliedIndex();
         pacer.applied(appliedIndex, now);
         long last = node.lastIndex();
@@ -487,7 +490,7 @@ public final class RaftLoop implements Agent {
         }
         int taken = peers.stepProposals();
         if (!wal.isBehind()) {
-            taken += proposals.append(node, backlog.room());
+            taken += proposals.passToRaft(node, backlog.roomBytes());
         }
         if (status().isLeader() && node.lastIndex() > last) {
             commitTimes.appended(node.lastIndex(), now);
@@ -499,16 +502,16 @@ public final class RaftLoop implements Agent {
     }
 
     /**
-     * Whether there is no leader, and this member's vote is not on stable storage yet. Its election
-     * time must not run out meanwhile. With slow disks, each member would start one election after
-     * the other, and no one would win.
+     * Whether there is no leader and the log writer is busy, so that this member's vote may not be
+     * durable yet. The election timeout must not run meanwhile. Otherwise, members with slow disks
+     * would start one election after the other, and no one would win.
      */
     private boolean isStoringVote() {
         if (wal.writingNanos() == 0) {
             return false;
         }
-        SoftState now = node.basicStatus().softState();
-        return now.role() != Role.LEADER && now.lead() == 0;
+        SoftState softState = node.basicStatus().softState();
+        return softState.role() != Role.LEADER && softState.lead() == 0;
     }
 
     /**
@@ -535,14 +538,14 @@ public final class RaftLoop implements Agent {
      * Publishes raft's new commit index, leader and confirmed reads, and distributes its messages.
      */
     private void handleOutput(NodeOutput work) {
-        requireOrder("the commit index", committedIndex, node.committedIndex());
+        requireNotDecreased("the commit index", committedIndex, node.committedIndex());
         boolean hasCommitted = node.committedIndex() > committedIndex;
         committedIndex = node.committedIndex();
         SoftState soft = work.takeSoftState();
         if (soft != null) {
             leaderMayHaveChanged(soft);
         }
-        publisher.termIs(node.term());
+        publisher.publishTermIfChanged(node.term());
         List<ReadState> confirmed = work.takeReadStates();
         if (!confirmed.isEmpty()) {
             reads.confirmed(confirmed, status().term(), clock.monotonicNanos());
@@ -567,7 +570,7 @@ public final class RaftLoop implements Agent {
      * Stops the member if an index that can only increase has decreased, because its state is then
      * not trustworthy.
      */
-    static void requireOrder(String what, long before, long after) {
+    static void requireNotDecreased(String what, long before, long after) {
         if (Long.compareUnsigned(after, before) < 0) {
             throw new IllegalStateException(
                     String.format(Locale.ROOT, "%s went from %d to %d", what, before, after));
@@ -575,7 +578,7 @@ public final class RaftLoop implements Agent {
     }
 
     private void leaderMayHaveChanged(SoftState soft) {
-        output.forgetHeartbeats();
+        output.resetHeartbeatTiming();
         if (status().isLeader() && soft.role() != Role.LEADER) {
             quiescence.leadershipLost();
         }
@@ -585,9 +588,9 @@ public final class RaftLoop implements Agent {
         if (soft.lead() != status().leaderId()) {
             reads.leaderChanged();
         }
-        // If the leader was given up before the election timeout, allow one more timeout until
-        // clients get "no leader". An etcd would still keep its clients waiting for the old leader
-        // during that time.
+        // If this member gave up on its leader before the election timeout, clients get "no leader"
+        // only after two timeouts instead of one. During the first, etcd would still keep its
+        // clients waiting for the old leader.
         boolean isEarly = peers.isLeaderLostEarly();
         publisher.roleOrLeaderChanged(soft, isEarly ? 2 * electionNanos : electionNanos);
     }

@@ -17,60 +17,63 @@ import org.jspecify.annotations.Nullable;
  * Distributes raft's messages. The {@link WalWriter} gets what must be stored, and the {@link
  * ApplyLoop} what must be applied. Messages to peers are sent immediately; raft itself holds back
  * those that must wait until something is stored. Only for the raft loop.
+ *
+ * <p>The log writer and the apply loop work in <em>turns</em>. This class first queues their work,
+ * and {@link #scheduleWorkerTurns} then has them run.
  */
 final class RaftOutput {
     private final NodeOutput node;
     private final RaftInbox inbox;
     private final WalWriter wal;
     private final ApplyBacklog backlog;
-    private final ApplyLoop apply;
+    private final ApplyLoop applyLoop;
     private final StatusPublisher publisher;
-    private final LateHeartbeats heartbeats;
+    private final LateHeartbeats lateHeartbeats;
     private final Quiescence quiescence;
 
     /** Records when raft learned of stored entries, so that slow calls can be explained. */
-    private final SpanRing stored;
+    private final SpanRing storedTimes;
 
     private final Clock clock;
     private final DeferrableAppends deferrable = new DeferrableAppends();
     private final List<Message> outgoing = new ArrayList<>();
     private PeerTransport transport = PeerTransport.NONE;
 
-    /** Whether the log writer has got work for which no turn has been arranged yet. */
-    private boolean hasAppended;
+    /** Whether the log writer has new work, but its turn is not scheduled yet. */
+    private boolean walNeedsTurn;
 
     /** Whether the log writer was given work that can wait until the next tick. */
-    private boolean hasDeferred;
+    private boolean walHasDeferredWork;
 
-    /** How many entries the apply loop has got for which no turn has been arranged yet. */
-    private int applying;
+    /** How many entries were queued for the apply loop since its last turn was scheduled. */
+    private int entriesToApply;
 
     RaftOutput(
             NodeOutput node,
             RaftInbox inbox,
             WalWriter wal,
             ApplyBacklog backlog,
-            ApplyLoop apply,
+            ApplyLoop applyLoop,
             StatusPublisher publisher,
-            LateHeartbeats heartbeats,
+            LateHeartbeats lateHeartbeats,
             Quiescence quiescence,
-            SpanRing stored,
+            SpanRing storedTimes,
             Clock clock) {
         this.node = node;
         this.inbox = inbox;
         this.wal = wal;
         this.backlog = backlog;
-        this.apply = apply;
+        this.applyLoop = applyLoop;
         this.publisher = publisher;
-        this.heartbeats = heartbeats;
+        this.lateHeartbeats = lateHeartbeats;
         this.quiescence = quiescence;
-        this.stored = stored;
+        this.storedTimes = storedTimes;
         this.clock = clock;
     }
 
     void connect(PeerTransport peers) {
         transport = peers;
-        quiescence.connect(peers);
+        quiescence.setTransport(peers);
     }
 
     /**
@@ -80,19 +83,19 @@ final class RaftOutput {
     void distribute(@Nullable Message append) {
         if (append != null) {
             wal.append(append);
-            backlog.appended(append);
-            handedToLog(deferrable.isUrgent(append));
+            backlog.onStorageAppend(append);
+            noteWalWork(deferrable.recordAndCheckUrgent(append));
         }
         HardState commit = node.takeCommit();
         if (commit != null) {
-            wal.commit(commit);
-            deferrable.committed(commit.commit());
-            handedToLog(/* isUrgent= */ false);
+            wal.enqueueCommit(commit);
+            deferrable.recordCommit(commit.commit());
+            noteWalWork(/* isUrgent= */ false);
         }
         List<Entry> committed = node.takeCommitted();
         if (!committed.isEmpty()) {
-            apply.apply(committed);
-            applying += committed.size();
+            applyLoop.enqueue(committed);
+            entriesToApply += committed.size();
         }
         node.takeMessages(outgoing);
         send();
@@ -101,15 +104,15 @@ final class RaftOutput {
     /**
      * Notes that the log writer has new work, and whether its turn can wait until the next tick.
      */
-    private void handedToLog(boolean isUrgent) {
-        hasAppended |= isUrgent || !inbox.policy().collectsWork;
-        hasDeferred = !hasAppended;
+    private void noteWalWork(boolean isUrgent) {
+        walNeedsTurn |= isUrgent || !inbox.policy().delaysForBatching;
+        walHasDeferredWork = !walNeedsTurn;
     }
 
     /** Tells raft that an append is durable, and sends the responses that have waited for it. */
-    void stored(Message append) {
+    void onStored(Message append) {
         if (!append.entries().isEmpty()) {
-            stored.mark(append.entries().getLast().index(), clock.monotonicNanos());
+            storedTimes.mark(append.entries().getLast().index(), clock.monotonicNanos());
         }
         node.stored(append, outgoing);
         send();
@@ -119,37 +122,38 @@ final class RaftOutput {
         for (int i = 0; i < outgoing.size(); i++) {
             Message message = outgoing.get(i);
             switch (message.type()) {
-                case HEARTBEAT -> heartbeats.sent(message.to(), clock.monotonicNanos());
+                case HEARTBEAT -> lateHeartbeats.recordSent(message.to(), clock.monotonicNanos());
                 // Do this now, so that the log keeps the entries that follow the snapshot.
                 case SNAP -> publisher.publishProgress();
-                // Members that have given up their leader early consider only marked requests.
-                case PRE_VOTE, VOTE -> outgoing.set(i, FastFailover.marked(message));
+                // A member that has given up its leader before the election timeout considers only
+                // vote requests with this mark.
+                case PRE_VOTE, VOTE -> outgoing.set(i, FastFailover.withPlinthMark(message));
                 default -> {}
             }
         }
         if (!outgoing.isEmpty()) {
-            quiescence.sending(outgoing);
+            quiescence.stampOutgoing(outgoing);
             transport.send(outgoing);
             outgoing.clear();
         }
     }
 
-    /** Arranges turns of the log writer and the apply loop, if they were given work. */
-    void startWorkers(TurnPolicy policy) {
-        if (hasAppended) {
-            hasAppended = false;
+    /** Schedules turns of the log writer and the apply loop, if they were given work. */
+    void scheduleWorkerTurns(TurnPolicy policy) {
+        if (walNeedsTurn) {
+            walNeedsTurn = false;
             policy.appended(wal.waker());
         }
-        if (applying > 0) {
-            policy.committed(apply.waker(), applying);
-            applying = 0;
+        if (entriesToApply > 0) {
+            policy.committed(applyLoop.waker(), entriesToApply);
+            entriesToApply = 0;
         }
     }
 
     /** Wakes the log writer for the work that could wait until now. */
     void tick() {
-        if (hasDeferred) {
-            hasDeferred = false;
+        if (walHasDeferredWork) {
+            walHasDeferredWork = false;
             wal.waker().wake();
         }
     }
@@ -159,14 +163,14 @@ final class RaftOutput {
      * {@code nanos}.
      */
     void heartbeatsDelayed(long nanos) {
-        heartbeats.allow(nanos);
+        lateHeartbeats.allowDelay(nanos);
     }
 
     /**
      * Keeps the next heartbeats from being reported as late. Call this if the gap before them is
      * not due to a slow machine, as after a change of leader.
      */
-    void forgetHeartbeats() {
-        heartbeats.reset();
+    void resetHeartbeatTiming() {
+        lateHeartbeats.reset();
     }
 }

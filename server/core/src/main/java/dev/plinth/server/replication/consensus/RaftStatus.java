@@ -8,8 +8,8 @@ import dev.plinth.walio.io.Clock;
  * @param leaderId the leader's id, 0 if unknown
  * @param soleLeaderTerm the current term if this member is the leader and no one else gets the log;
  *     otherwise 0
- * @param soleSinceIndex the commit index when this member became such a sole leader; other members
- *     cannot have applied anything beyond it that this member has not applied
+ * @param soleSinceIndex the commit index when this member became such a sole leader. Once it has
+ *     applied this index, no former member can be ahead of it
  * @param lastLeaderLossNanos when a leader was last lost, as monotonic time; Long.MIN_VALUE if
  *     never
  * @param leaderDueNanos while there is no leader, the monotonic time by which an ordinary election

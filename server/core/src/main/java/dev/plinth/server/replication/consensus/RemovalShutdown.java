@@ -10,8 +10,8 @@ import dev.plinth.raft.RawNode;
  * too early. So a removed member stays until another voter tells it that it was removed. A voter
  * does so once its own log durably holds the removal.
  *
- * <p>Every member stays for at least a second, like in etcd, so that its clients get their
- * responses. No member stays longer than a minute, because the others may never come back.
+ * <p>A removed member stays for at least a second, like in etcd, so that its clients get their
+ * responses. It never stays longer than a minute, because the others may never come back.
  *
  * <p>Only the raft loop uses this, except for {@link #begin}.
  */
@@ -20,68 +20,68 @@ final class RemovalShutdown {
     static final long STAY_NANOS_MAX = 60_000_000_000L;
 
     private final RaftInbox inbox;
-    private final Runnable leave;
-    private volatile boolean isRemoved;
+    private final Runnable stopMember;
+    private volatile boolean hasAppliedRemoval;
 
     /** Whether any peer has said that this member was removed. */
-    private boolean isTold;
+    private boolean isReportedByPeer;
 
     /** Whether a voter has said so, which means that the others no longer need this member. */
-    private boolean isReleased;
+    private boolean isReportedByVoter;
 
-    private boolean isCounting;
-    private long removedNanos;
-    private boolean isGone;
+    private boolean isTimerStarted;
+    private long timerStartNanos;
+    private boolean isStopped;
 
     /**
-     * Creates the shutdown, which does nothing until {@link #begin} or {@link #told}.
+     * Creates the shutdown, which does nothing until {@link #begin} or {@link #onRemovalReported}.
      *
-     * @param leave stops the member
+     * @param stopMember stops the member
      */
-    RemovalShutdown(RaftInbox inbox, Runnable leave) {
+    RemovalShutdown(RaftInbox inbox, Runnable stopMember) {
         this.inbox = inbox;
-        this.leave = leave;
+        this.stopMember = stopMember;
     }
 
     /** Call this when this member has applied its own removal. Any thread. */
     void begin() {
-        isRemoved = true;
+        hasAppliedRemoval = true;
         // From now on, this member only votes, to help the others continue without it.
         inbox.add(RawNode::removed);
     }
 
     /**
-     * Call this when a peer says that this member was removed. Only a voter's word lets it stop
-     * early, because the voters may still need it after a learner has said so.
+     * Call this when a peer says that this member was removed. Only a report from a voter lets this
+     * member stop early. After a report from a learner, the voters may still need this member.
      */
-    void told(boolean isByVoter) {
-        isTold = true;
-        isReleased |= isByVoter;
+    void onRemovalReported(boolean isByVoter) {
+        isReportedByPeer = true;
+        isReportedByVoter |= isByVoter;
     }
 
     /** Whether this member has applied its own removal. */
-    boolean isBegun() {
-        return isRemoved;
+    boolean hasAppliedRemoval() {
+        return hasAppliedRemoval;
     }
 
     /** Whether this member has learned of its removal, and so needs ticks until it stops. */
-    boolean isUnderWay() {
-        return isRemoved || isTold;
+    boolean knowsOfRemoval() {
+        return hasAppliedRemoval || isReportedByPeer;
     }
 
     /** Stops the member if it is time. */
     void tick(long nowNanos) {
-        if (isGone || !isUnderWay()) {
+        if (isStopped || !knowsOfRemoval()) {
             return;
         }
-        if (!isCounting) {
-            isCounting = true;
-            removedNanos = nowNanos;
+        if (!isTimerStarted) {
+            isTimerStarted = true;
+            timerStartNanos = nowNanos;
         }
-        long stayed = nowNanos - removedNanos;
-        if (stayed >= (isReleased ? STAY_NANOS_MIN : STAY_NANOS_MAX)) {
-            isGone = true;
-            leave.run();
+        long elapsedNanos = nowNanos - timerStartNanos;
+        if (elapsedNanos >= (isReportedByVoter ? STAY_NANOS_MIN : STAY_NANOS_MAX)) {
+            isStopped = true;
+            stopMember.run();
         }
     }
 }

@@ -12,7 +12,8 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
  * Recognizes the log entries that take little time to apply, whatever the database contains, so
  * that a socket thread may apply them itself, without a switch to the apply loop's thread. These
  * are puts, deletes and transactions of a few single keys. Their effect depends only on the key
- * index. They read a page of the database only for the response, on the member whose client waits.
+ * index. Only building their response may read a database page, and only the member with the
+ * waiting client does that.
  *
  * <p>Allocates nothing. Not thread-safe.
  */
@@ -25,7 +26,7 @@ public final class SmallWrites {
     private static final byte[] NO_BYTES = {};
 
     /** The type of the protobuf message that is being scanned. */
-    private enum Part {
+    private enum MessageKind {
         ENTRY,
         TXN,
         COMPARE,
@@ -37,15 +38,16 @@ public final class SmallWrites {
     }
 
     private byte[] data = NO_BYTES;
-    private int at;
-    private int keys;
+    private int position;
+    private int keyCount;
 
     /** Whether these bytes are an {@code InternalRaftRequest} that is a small write. */
     public boolean isSmall(byte[] array, int offset, int length) {
         data = array;
-        at = offset;
-        keys = 0;
-        boolean isSmall = length <= BYTES_MAX && scan(Part.ENTRY, offset + length) && keys > 0;
+        position = offset;
+        keyCount = 0;
+        boolean isSmall =
+                length <= BYTES_MAX && scan(MessageKind.ENTRY, offset + length) && keyCount > 0;
         data = NO_BYTES;
         return isSmall;
     }
@@ -54,70 +56,73 @@ public final class SmallWrites {
      * Walks through the protobuf fields of one message, and returns whether all keep the write
      * small.
      */
-    private boolean scan(Part part, int end) {
-        while (at < end) {
-            int tag = (int) varint(end);
+    private boolean scan(MessageKind kind, int end) {
+        while (position < end) {
+            int tag = (int) readVarint(end);
             // This is the value of a varint field, or the length of a length-delimited one.
-            long number = varint(end);
+            long number = readVarint(end);
             int field = WireFormat.getTagFieldNumber(tag);
             int type = WireFormat.getTagWireType(tag);
-            if (type == WireFormat.WIRETYPE_LENGTH_DELIMITED && number >= 0 && number <= end - at) {
-                int next = at + (int) number;
-                if (!allowsBytes(part, field, next)) {
+            if (type == WireFormat.WIRETYPE_LENGTH_DELIMITED
+                    && number >= 0
+                    && number <= end - position) {
+                int next = position + (int) number;
+                if (!allowsLengthDelimitedField(kind, field, next)) {
                     return false;
                 }
-                at = next;
-            } else if (type != WireFormat.WIRETYPE_VARINT || !allowsNumber(part, field, number)) {
+                position = next;
+            } else if (type != WireFormat.WIRETYPE_VARINT
+                    || !allowsVarintField(kind, field, number)) {
                 return false;
             }
         }
-        return at == end;
+        return position == end;
     }
 
     /**
      * Whether a length-delimited field, whose content goes from the current position to {@code
-     * end}, keeps the write small. The end of a range must be empty.
+     * end}, keeps the write small. A {@code range_end} field must be empty.
      */
-    private boolean allowsBytes(Part part, int field, int end) {
-        return switch (part) {
+    private boolean allowsLengthDelimitedField(MessageKind kind, int field, int end) {
+        return switch (kind) {
             case ENTRY ->
                     switch (field) {
                         case InternalRaftRequest.HEADER_FIELD_NUMBER -> true;
-                        case InternalRaftRequest.PUT_FIELD_NUMBER -> scanKey(Part.PUT, end);
+                        case InternalRaftRequest.PUT_FIELD_NUMBER -> scanKey(MessageKind.PUT, end);
                         case InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER ->
-                                scanKey(Part.RANGE, end);
-                        case InternalRaftRequest.TXN_FIELD_NUMBER -> scan(Part.TXN, end);
+                                scanKey(MessageKind.RANGE, end);
+                        case InternalRaftRequest.TXN_FIELD_NUMBER -> scan(MessageKind.TXN, end);
                         default -> false;
                     };
             case TXN ->
                     field == TxnRequest.COMPARE_FIELD_NUMBER
-                            ? scanKey(Part.COMPARE, end)
-                            : scan(Part.OPERATION, end);
+                            ? scanKey(MessageKind.COMPARE, end)
+                            : scan(MessageKind.OPERATION, end);
             case OPERATION ->
                     switch (field) {
-                        case RequestOp.REQUEST_PUT_FIELD_NUMBER -> scanKey(Part.PUT, end);
+                        case RequestOp.REQUEST_PUT_FIELD_NUMBER -> scanKey(MessageKind.PUT, end);
                         case RequestOp.REQUEST_RANGE_FIELD_NUMBER,
                                 RequestOp.REQUEST_DELETE_RANGE_FIELD_NUMBER ->
-                                scanKey(Part.RANGE, end);
+                                scanKey(MessageKind.RANGE, end);
                         default -> false;
                     };
-            case COMPARE -> field != Compare.RANGE_END_FIELD_NUMBER || at == end;
-            case RANGE -> field != RangeRequest.RANGE_END_FIELD_NUMBER || at == end;
+            case COMPARE -> field != Compare.RANGE_END_FIELD_NUMBER || position == end;
+            case RANGE -> field != RangeRequest.RANGE_END_FIELD_NUMBER || position == end;
             case PUT -> true;
         };
     }
 
     /** Counts one more key, and scans the message that names it. */
-    private boolean scanKey(Part part, int end) {
-        return ++keys <= KEYS_MAX && scan(part, end);
+    private boolean scanKey(MessageKind kind, int end) {
+        return ++keyCount <= KEYS_MAX && scan(kind, end);
     }
 
     /**
      * Whether a varint field keeps the write small. The key index has neither values nor leases, so
      * comparing or keeping those would need a page of the database.
      */
-    private static boolean allowsNumber(Part part, int field, long number) {
-        return switch (part) {
+    private static boolean allowsVarintField(MessageKind kind, int field, long number) {
+        return switch (kind) {
             case COMPARE ->
                     field != Compare.TARGET_FIELD_NUMBER
                             || number == Compare.CompareTarget.MOD_VALUE
@@ -132,19 +137,19 @@ public final class SmallWrites {
     }
 
     /**
-     * Reads a varint. If it is cut off, this moves {@code at} beyond the end, which makes the scan
-     * fail.
+     * Reads a varint. If it is cut off, this moves {@code position} beyond the end, which makes the
+     * scan fail.
      */
-    private long varint(int end) {
+    private long readVarint(int end) {
         long number = 0;
-        for (int shift = 0; at < end; shift += 7) {
-            byte next = data[at++];
+        for (int shift = 0; position < end; shift += 7) {
+            byte next = data[position++];
             number |= (long) (next & 0x7f) << shift;
             if (next >= 0) {
                 return number;
             }
         }
-        at = end + 1;
+        position = end + 1;
         return 0;
     }
 }

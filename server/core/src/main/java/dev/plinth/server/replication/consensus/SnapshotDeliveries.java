@@ -14,8 +14,8 @@ import java.util.SortedMap;
  *
  * <p>Until then, the member acknowledges nothing. If raft knew of the delivery earlier, it would
  * continue sending. Under constant writes, it would then find that the entries after the snapshot
- * are gone, and send another one. The member would keep replacing its state with outdated ones and
- * never get to an entry.
+ * are gone, and send another snapshot. The member would keep installing outdated snapshots, and
+ * never get to apply an entry.
  *
  * <p>A member that stops during the installation never acknowledges the snapshot. So we also tell
  * raft when the member reconnects, or after a timeout. Only for the raft loop.
@@ -24,24 +24,24 @@ final class SnapshotDeliveries {
     static final long INSTALL_NANOS_MAX = 10_000_000_000L;
 
     /** When each member received the snapshot that it is now installing. */
-    private final Map<Long, Long> installing = new HashMap<>();
+    private final Map<Long, Long> deliveryNanosByMember = new HashMap<>();
 
     /** Records that a member has received a snapshot. */
     void delivered(long memberId, long nowNanos) {
-        installing.put(memberId, nowNanos);
+        deliveryNanosByMember.put(memberId, nowNanos);
     }
 
     void failed(RawNode node, long memberId) {
-        installing.remove(memberId);
+        deliveryNanosByMember.remove(memberId);
         node.reportSnapshot(memberId, SnapshotStatus.FAILURE);
     }
 
     /**
-     * Stops waiting for a member that has reconnected, and tells raft. It may be a new process,
-     * which will never acknowledge the snapshot.
+     * Stops waiting for a member that has reconnected, and tells raft. The member may have
+     * restarted, and would then never acknowledge the snapshot.
      */
     void reconnected(RawNode node, long memberId) {
-        if (installing.remove(memberId) != null) {
+        if (deliveryNanosByMember.remove(memberId) != null) {
             node.reportSnapshot(memberId, SnapshotStatus.FINISH);
         }
     }
@@ -52,17 +52,19 @@ final class SnapshotDeliveries {
      * @param progress the progress of all members; empty if this member is not the leader
      */
     void tick(RawNode node, SortedMap<Long, ProgressStatus> progress, long nowNanos) {
-        for (Iterator<Map.Entry<Long, Long>> all = installing.entrySet().iterator();
-                all.hasNext(); ) {
-            Map.Entry<Long, Long> one = all.next();
-            ProgressStatus member = progress.get(one.getKey());
-            // raft leaves this state by itself if the entries after the snapshot still exist.
+        for (Iterator<Map.Entry<Long, Long>> deliveries =
+                        deliveryNanosByMember.entrySet().iterator();
+                deliveries.hasNext(); ) {
+            Map.Entry<Long, Long> delivery = deliveries.next();
+            ProgressStatus member = progress.get(delivery.getKey());
+            // raft leaves the state SNAPSHOT by itself if the entries after the snapshot still
+            // exist.
             if (member == null || member.state() != ReplicationState.SNAPSHOT) {
-                all.remove();
+                deliveries.remove();
             } else if (member.match() >= member.pendingSnapshot()
-                    || nowNanos - one.getValue() >= INSTALL_NANOS_MAX) {
-                all.remove();
-                node.reportSnapshot(one.getKey(), SnapshotStatus.FINISH);
+                    || nowNanos - delivery.getValue() >= INSTALL_NANOS_MAX) {
+                deliveries.remove();
+                node.reportSnapshot(delivery.getKey(), SnapshotStatus.FINISH);
             }
         }
     }

@@ -7,9 +7,9 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Saves this member's snapshots one at a time, never an older one after a newer one. Several
- * threads complete checkpoints of the database (committer, compactor, defragmentation), and the log
- * writer saves snapshots from leaders. All of them go through here.
+ * Saves this member's snapshot files one at a time, never an older one after a newer one. Several
+ * threads save them through this class. The committer, the compactor and a defragmentation do so
+ * after a checkpoint of the database. The log writer saves the snapshots from leaders.
  *
  * <p>A leader's snapshot is saved here before its state is installed. After that, checkpoints of
  * the old state are ignored, because their index is lower.
@@ -24,7 +24,7 @@ final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
      * Whether the newest snapshot has a mark in the log but no file. That happens if the file was
      * damaged, because a member renames such files at its start.
      */
-    private boolean isNewestMissing;
+    private boolean isNewestFileMissing;
 
     /**
      * Starts from the newest snapshot that the log names.
@@ -35,7 +35,7 @@ final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
     SnapshotSequencer(LogTruncator.SnapshotFiles files, long newestIndex, long newestTerm) {
         this.files = files;
         this.newestIndex = newestIndex;
-        this.isNewestMissing = newestIndex > 0 && !files.has(newestTerm, newestIndex);
+        this.isNewestFileMissing = newestIndex > 0 && !files.has(newestTerm, newestIndex);
     }
 
     synchronized long newestIndex() {
@@ -52,31 +52,34 @@ final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
                 newestIndex);
         files.save(snapshot);
         newestIndex = snapshot.index();
-        isNewestMissing = false;
+        isNewestFileMissing = false;
     }
 
     /**
-     * Saves one of this member's own snapshots if it is due. That is the case if it is more than
-     * {@code entriesBetween} ahead of the newest one, or if the newest one has no file or is below
-     * {@code leastIndex}.
+     * Saves this member's own snapshot at {@code index} if it is due. It is due in three cases: it
+     * is more than {@code entriesBetween} ahead of the newest snapshot, the newest one has no file,
+     * or it is the first to reach {@code requestedIndex}.
      *
-     * @param leastIndex the index that a snapshot must reach, so that an earlier release can start
-     *     after a downgrade, or so that a restart does not need too much memory for the log
-     * @param taking creates the snapshot at the index, given the index of the previous one
+     * @param requestedIndex a snapshot was requested at or after this index. It lets an earlier
+     *     release start after a downgrade, or limits the memory that a restart needs for the log
+     * @param createSnapshot creates the snapshot at the index, given the index of the previous one
      * @return the saved snapshot, or null
      */
     synchronized @Nullable Snapshot saveIfDue(
-            long index, long entriesBetween, long leastIndex, LongFunction<Snapshot> taking)
+            long index,
+            long entriesBetween,
+            long requestedIndex,
+            LongFunction<Snapshot> createSnapshot)
             throws IOException {
-        boolean isReplacement = isNewestMissing && index >= newestIndex;
-        boolean isDemanded = newestIndex < leastIndex && leastIndex <= index;
-        if (!isReplacement && !isDemanded && index - newestIndex <= entriesBetween) {
+        boolean isReplacement = isNewestFileMissing && index >= newestIndex;
+        boolean isRequested = newestIndex < requestedIndex && requestedIndex <= index;
+        if (!isReplacement && !isRequested && index - newestIndex <= entriesBetween) {
             return null;
         }
-        Snapshot snapshot = taking.apply(newestIndex);
+        Snapshot snapshot = createSnapshot.apply(newestIndex);
         files.save(snapshot);
         newestIndex = index;
-        isNewestMissing = false;
+        isNewestFileMissing = false;
         return snapshot;
     }
 }

@@ -15,8 +15,8 @@ import java.util.SortedMap;
 import java.util.function.Consumer;
 
 /**
- * Tells the rest of the member who leads in which term. Only the raft loop uses this, except for
- * {@link #status} and {@link #progress}.
+ * Tells the rest of the member who leads in which term and, on a leader, how much of the log each
+ * follower has. Only the raft loop uses this, except for {@link #status} and {@link #progress}.
  */
 final class StatusPublisher {
     private final RawNode node;
@@ -25,7 +25,7 @@ final class StatusPublisher {
     private final Log log;
     private final List<Consumer<RaftStatus>> listeners = new ArrayList<>();
     private ConfState members;
-    private long leaderDueNanos;
+    private long leaderExpectedByNanos;
     private volatile RaftStatus status;
     private volatile SortedMap<Long, ProgressStatus> progress = Collections.emptySortedMap();
 
@@ -41,8 +41,8 @@ final class StatusPublisher {
             long firstLeaderNanos,
             Clock clock,
             Log log) {
-        this.leaderDueNanos = clock.monotonicNanos() + firstLeaderNanos;
-        this.status = RaftStatus.initial(leaderDueNanos);
+        this.leaderExpectedByNanos = clock.monotonicNanos() + firstLeaderNanos;
+        this.status = RaftStatus.initial(leaderExpectedByNanos);
         this.node = node;
         this.localId = localId;
         this.members = members;
@@ -78,19 +78,18 @@ final class StatusPublisher {
     /**
      * Publishes a new role or leader, and logs a change of the leader.
      *
-     * @param electionNanos how long the next leader may take, if the leader was lost
+     * @param electionNanos how long the next election may take, if the leader was lost
      */
     void roleOrLeaderChanged(SoftState soft, long electionNanos) {
         long term = node.basicStatus().hardState().term();
         if (soft.lead() != status.leaderId()) {
             logLeader(status.leaderId(), soft.lead(), term);
-            leaderDueNanos = clock.monotonicNanos() + electionNanos;
+            leaderExpectedByNanos = clock.monotonicNanos() + electionNanos;
         }
         publish(term, soft.lead(), soft.role() == Role.LEADER);
     }
 
-    /** Publishes the term if it has changed. */
-    void termIs(long term) {
+    void publishTermIfChanged(long term) {
         if (term != status.term()) {
             publish(term, status.leaderId(), status.isLeader());
         }
@@ -120,19 +119,22 @@ final class StatusPublisher {
 
     private void publish(long term, long leaderId, boolean isLeader) {
         RaftStatus old = status;
-        long soleTerm = isLeader && isOnlyMember() ? term : 0;
-        boolean wasSole = soleTerm != 0 && soleTerm == old.soleLeaderTerm();
+        long soleLeaderTerm = isLeader && isOnlyMember() ? term : 0;
+        boolean wasAlreadySoleLeader =
+                soleLeaderTerm != 0 && soleLeaderTerm == old.soleLeaderTerm();
         boolean isNewLeader = leaderId != 0 && leaderId != old.leaderId();
-        boolean isLost = old.leaderId() != 0 && leaderId != old.leaderId();
+        boolean hasLostLeader = old.leaderId() != 0 && leaderId != old.leaderId();
         status =
                 new RaftStatus(
                         term,
                         leaderId,
                         isLeader,
-                        soleTerm,
-                        wasSole ? old.soleSinceIndex() : node.basicStatus().hardState().commit(),
-                        isLost ? clock.monotonicNanos() : old.lastLeaderLossNanos(),
-                        leaderDueNanos,
+                        soleLeaderTerm,
+                        wasAlreadySoleLeader
+                                ? old.soleSinceIndex()
+                                : node.basicStatus().hardState().commit(),
+                        hasLostLeader ? clock.monotonicNanos() : old.lastLeaderLossNanos(),
+                        leaderExpectedByNanos,
                         old.leaderChanges() + (isNewLeader ? 1 : 0));
         listeners.forEach(listener -> listener.accept(status));
     }

@@ -26,20 +26,20 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Raft's view of the log: the entries in memory, and for followers that are further behind, those
- * that the files still have. Another thread reads the files ahead, so raft never waits for the
- * disk. Thread-safe.
+ * Raft's view of the log, in two tiers. Recent entries are in memory. Followers that are further
+ * behind get older entries from the log's files. Another thread reads the files ahead, so raft
+ * never waits for the disk. Thread-safe.
  *
  * <p>The files may also contain entries that were later overwritten. To skip those, this class
- * remembers the terms of the entries that leave the memory: they are committed, and index and term
- * identify an entry. {@code --force-new-cluster} breaks that rule at a start, so only entries that
- * this process has appended are read.
+ * remembers the term of each entry that it drops from memory. Such an entry is committed, and its
+ * index and term identify it. But {@code --force-new-cluster} can reuse an index and term at a
+ * start, so this class reads only entries that this process has appended.
  */
 public final class TieredStorage implements RaftStorage {
     /** How much to read at once. Each follower has at most twice as much waiting. */
     private static final long READ_BYTES = 2 << 20;
 
-    private static final long IDLE_NANOS_MAX = 10_000_000_000L;
+    private static final long BUFFER_IDLE_NANOS_MAX = 10_000_000_000L;
     private static final int TERMS_MAX = 1000;
 
     /**
@@ -48,22 +48,22 @@ public final class TieredStorage implements RaftStorage {
      * @param cursors creates a cursor at an index
      * @param threads runs the reads, and may wait for the disk
      */
-    public record Files(LongFunction<LogCursor> cursors, Executor threads) {}
+    public record LogFiles(LongFunction<LogCursor> cursors, Executor threads) {}
 
     private final MemoryStorage memory;
     private final Clock clock;
     private final Log log;
-    private final Map<Long, Reading> readings = new HashMap<>();
+    private final Map<Long, FollowerBuffer> buffers = new HashMap<>();
 
     /** The terms of the dropped entries, by the index at which each term begins. */
     private final TreeMap<Long, Long> terms = new TreeMap<>();
 
-    private @Nullable Files files;
+    private @Nullable LogFiles files;
 
-    // The entries after the index floor and up to the index dropped can be read from the files. The
+    // The entries after floorIndex and up to lastDroppedIndex can be read from the files. The
     // latter is the last entry that has left the memory.
-    private long floor;
-    private long dropped;
+    private long floorIndex;
+    private long lastDroppedIndex;
 
     TieredStorage(MemoryStorage memory, Clock clock, Log log) {
         this.memory = memory;
@@ -71,11 +71,11 @@ public final class TieredStorage implements RaftStorage {
         this.log = log;
         // The floor is at least 1, so a new member never gets the whole log from the files. It gets
         // a snapshot instead, which has none of the compacted history.
-        this.floor = Math.max(1, memory.lastIndex());
+        this.floorIndex = Math.max(1, memory.lastIndex());
     }
 
     /** Until this is called, followers only get the entries in memory. */
-    synchronized void use(Files newFiles) {
+    synchronized void useFiles(LogFiles newFiles) {
         files = newFiles;
     }
 
@@ -87,11 +87,12 @@ public final class TieredStorage implements RaftStorage {
      * Whether entries may be dropped from memory because followers can get them from the files.
      * That is not so while the memory has entries from before this process's start. A new cluster
      * has no such entries, but keeps its log in memory for joining members until the log exceeds
-     * {@code shortBytes}.
+     * {@code newClusterBytesMax}.
      */
-    synchronized boolean canReplaceMemory(long shortBytes) {
+    synchronized boolean canDropToFiles(long newClusterBytesMax) {
         return files != null
-                && (memory.firstIndex() > floor || (floor == 1 && memory.bytes() > shortBytes));
+                && (memory.firstIndex() > floorIndex
+                        || (floorIndex == 1 && memory.bytes() > newClusterBytesMax));
     }
 
     long nowNanos() {
@@ -101,10 +102,10 @@ public final class TieredStorage implements RaftStorage {
     /** Drops the entries up to an index from the memory. They must be applied. */
     synchronized void compact(long index) throws StorageException {
         long from = memory.firstIndex() - 1;
-        if (from != dropped || terms.isEmpty() || terms.size() > TERMS_MAX) {
+        if (from != lastDroppedIndex || terms.isEmpty() || terms.size() > TERMS_MAX) {
             // Start again from here. This is the first compaction, too many terms are stored, or a
             // leader's snapshot has left a gap in the files.
-            floor = Math.max(floor, from);
+            floorIndex = Math.max(floorIndex, from);
             terms.clear();
             terms.put(from, memory.term(from));
         }
@@ -116,9 +117,9 @@ public final class TieredStorage implements RaftStorage {
             }
         }
         memory.compact(index);
-        dropped = index;
+        lastDroppedIndex = index;
         long now = clock.monotonicNanos();
-        readings.values().removeIf(reading -> now - reading.usedNanos > IDLE_NANOS_MAX);
+        buffers.values().removeIf(buffer -> now - buffer.lastUsedNanos > BUFFER_IDLE_NANOS_MAX);
     }
 
     private static long termOf(NavigableMap<Long, Long> terms, long index) {
@@ -127,17 +128,17 @@ public final class TieredStorage implements RaftStorage {
 
     @Override
     public synchronized long olderTerm(long index) {
-        return index < floor || index > dropped ? 0 : termOf(terms, index);
+        return index < floorIndex || index > lastDroppedIndex ? 0 : termOf(terms, index);
     }
 
     @Override
     public synchronized @Nullable OlderEntries olderEntries(long follower, long lo, long sizeMax) {
-        if (files == null || lo <= floor || lo > dropped) {
-            readings.remove(follower);
+        if (files == null || lo <= floorIndex || lo > lastDroppedIndex) {
+            buffers.remove(follower);
             return null;
         }
-        Reading reading = readings.get(follower);
-        if (reading == null) {
+        FollowerBuffer buffer = buffers.get(follower);
+        if (buffer == null) {
             log.info(
                     "sending entries from the log's files",
                     "remote-peer-id",
@@ -145,34 +146,34 @@ public final class TieredStorage implements RaftStorage {
                     "first-index",
                     lo);
         }
-        if (reading == null || !reading.skipTo(lo)) {
-            reading = new Reading(files, lo);
-            readings.put(follower, reading);
+        if (buffer == null || !buffer.skipTo(lo)) {
+            buffer = new FollowerBuffer(files, lo);
+            buffers.put(follower, buffer);
         }
-        reading.usedNanos = clock.monotonicNanos();
-        reading.readAhead();
-        return new OlderEntries(termOf(terms, lo - 1), reading.first(sizeMax));
+        buffer.lastUsedNanos = clock.monotonicNanos();
+        buffer.readAhead();
+        return new OlderEntries(termOf(terms, lo - 1), buffer.peekEntries(sizeMax));
     }
 
     /**
      * The entries that wait for one follower. Guarded by the storage's lock, except for the cursor.
      */
-    private final class Reading {
+    private final class FollowerBuffer {
         private final LogCursor cursor;
         private final Executor threads;
         private final ArrayDeque<Entry> entries = new ArrayDeque<>();
         private long bytes;
 
         /** The index after the last of the entries. */
-        private long end;
+        private long endIndex;
 
-        private boolean isRunning;
-        private long usedNanos;
+        private boolean isReading;
+        private long lastUsedNanos;
 
-        Reading(Files files, long index) {
+        FollowerBuffer(LogFiles files, long index) {
             this.cursor = files.cursors().apply(index);
             this.threads = files.threads();
-            this.end = index;
+            this.endIndex = index;
         }
 
         /**
@@ -183,13 +184,13 @@ public final class TieredStorage implements RaftStorage {
             while (!entries.isEmpty() && entries.getFirst().index() < index) {
                 bytes -= entries.removeFirst().encodedSize();
             }
-            return index == end - entries.size();
+            return index == endIndex - entries.size();
         }
 
         /**
          * The first entries that together fit in {@code sizeMax}, but at least one if any is here.
          */
-        List<Entry> first(long sizeMax) {
+        List<Entry> peekEntries(long sizeMax) {
             List<Entry> first = new ArrayList<>();
             long size = 0;
             for (Entry entry : entries) {
@@ -203,24 +204,24 @@ public final class TieredStorage implements RaftStorage {
         }
 
         void readAhead() {
-            if (isRunning || bytes >= READ_BYTES || end > dropped) {
+            if (isReading || bytes >= READ_BYTES || endIndex > lastDroppedIndex) {
                 return;
             }
-            isRunning = true;
-            long last = dropped;
-            TreeMap<Long, Long> known = new TreeMap<>(terms);
+            isReading = true;
+            long last = lastDroppedIndex;
+            TreeMap<Long, Long> termsCopy = new TreeMap<>(terms);
             try {
-                threads.execute(() -> read(last, known));
+                threads.execute(() -> read(last, termsCopy));
             } catch (RejectedExecutionException _) {
                 // The member is stopping.
             }
         }
 
-        private void read(long last, NavigableMap<Long, Long> known) {
+        private void read(long last, NavigableMap<Long, Long> termsCopy) {
             List<Entry> found = new ArrayList<>();
             try {
                 for (LogEntry entry :
-                        cursor.read(last, READ_BYTES, index -> termOf(known, index))) {
+                        cursor.read(last, READ_BYTES, index -> termOf(termsCopy, index))) {
                     found.add(Entry.decode(entry.bytes(), 0, entry.bytes().length));
                 }
             } catch (IOException | RaftDecodeException e) {
@@ -229,7 +230,7 @@ public final class TieredStorage implements RaftStorage {
                         "error",
                         e.getMessage());
             } finally {
-                take(found);
+                finishRead(found);
             }
         }
 
@@ -237,16 +238,16 @@ public final class TieredStorage implements RaftStorage {
          * Adds the entries that were read. If there are none, raises the floor, so that the
          * follower gets a snapshot.
          */
-        private void take(List<Entry> found) {
+        private void finishRead(List<Entry> found) {
             synchronized (TieredStorage.this) {
-                isRunning = false;
+                isReading = false;
                 if (found.isEmpty()) {
-                    floor = Math.max(floor, end);
-                    readings.values().remove(this);
+                    floorIndex = Math.max(floorIndex, endIndex);
+                    buffers.values().remove(this);
                 }
                 entries.addAll(found);
                 bytes += found.stream().mapToLong(Entry::encodedSize).sum();
-                end += found.size();
+                endIndex += found.size();
             }
         }
     }

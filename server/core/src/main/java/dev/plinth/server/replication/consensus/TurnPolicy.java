@@ -18,7 +18,7 @@ enum TurnPolicy {
      * applies entries itself, which saves switching threads. Such turns block, so only the loop's
      * own thread runs them. Proposals collect in the meantime and need no pacing.
      */
-    ALONE(/* collectsWork= */ false) {
+    ALONE(/* delaysForBatching= */ false) {
         @Override
         void requestArrived(AgentWaker raft) {
             raft.wake();
@@ -50,7 +50,7 @@ enum TurnPolicy {
     },
 
     /** The raft loop never waits for a disk, so the thread that brings it work runs its turn. */
-    CLUSTER(/* collectsWork= */ true) {
+    CLUSTER(/* delaysForBatching= */ true) {
         @Override
         void requestArrived(AgentWaker raft) {
             raft.runSoon();
@@ -63,7 +63,7 @@ enum TurnPolicy {
 
         @Override
         void stored(AgentWaker raft) {
-            raft.runWithPeers();
+            raft.runOnPeerLoop();
         }
 
         @Override
@@ -92,10 +92,10 @@ enum TurnPolicy {
      * Whether to delay work for larger batches, as {@link ProposalPacer} and {@link
      * DeferrableAppends} do.
      */
-    final boolean collectsWork;
+    final boolean delaysForBatching;
 
-    TurnPolicy(boolean collectsWork) {
-        this.collectsWork = collectsWork;
+    TurnPolicy(boolean delaysForBatching) {
+        this.delaysForBatching = delaysForBatching;
     }
 
     /** A proposal, a read, or messages from a peer wait for the raft loop. */

@@ -33,9 +33,10 @@ import org.jspecify.annotations.Nullable;
  * snapshot from the leader ends its batch, and the writer pauses until the apply loop has installed
  * it.
  *
- * <p>Only the writer adds snapshot marks and releases log files. A restart begins at the newest
- * mark. So marks never go back and are never above the log's commit index, and files are only
- * released if they are before a mark whose state the database durably contains.
+ * <p>Only the writer adds snapshot marks (the log's snapshot records) and releases log files. A
+ * restart begins at the newest mark. So a new mark is never below an earlier one, or above the
+ * log's commit index. The files before a mark are released only once the database durably contains
+ * that mark's state.
  *
  * <p>A batch costs one write with its sync, whatever its size. Each entry costs one copy to the
  * log's buffer.
@@ -66,7 +67,7 @@ public final class WalWriter implements Agent {
     private EntryLog log;
     private final MemoryStorage storage;
     private final Clock clock;
-    private final SpanRing writes;
+    private final SpanRing writeSpans;
     private final SyncObserver observer;
     private final LogTruncator.SnapshotFiles snapshotFiles;
 
@@ -77,25 +78,25 @@ public final class WalWriter implements Agent {
     private final MpscQueue<Object> queue = new MpscQueue<>(QUEUE_MAX);
 
     private final List<Object> batch = new ArrayList<>();
-    private Consumer<Message> report = _ -> {};
+    private Consumer<Message> reportStored = _ -> {};
     private Runnable wakeRaft = () -> {};
-    private boolean hasReported;
+    private boolean raftNeedsWaking;
     private Installer installer = (_, _) -> {};
     private AgentWaker waker = () -> {};
 
     /** The append whose snapshot is being installed. Everything after it has to wait. */
-    private @Nullable Message installing;
+    private @Nullable Message appendAwaitingInstall;
 
-    private volatile boolean isInstalled;
+    private volatile boolean isSnapshotInstalled;
 
     /** The last hard state that was written to the log. */
-    private HardState written;
+    private HardState writtenState;
 
     /**
      * The last hard state that raft has handed over. Each append carries one, which is often the
      * same again.
      */
-    private HardState received;
+    private HardState receivedState;
 
     /** Index of the last entry in the log, whether it is synced or not. */
     private long lastIndex;
@@ -117,31 +118,31 @@ public final class WalWriter implements Agent {
      *
      * @param log makes entries durable
      * @param storage the raft loop's view of what is stored; it begins at the log's newest mark
-     * @param written the hard state that is already in the log
+     * @param writtenState the hard state that is already in the log
      * @param clock measures the syncs
-     * @param writes records when each batch was written, so that slow calls can be explained
+     * @param writeSpans records when each batch was written, so that slow calls can be explained
      * @param observer receives the duration of each sync
      * @param snapshotFiles stores files for the leader's snapshots, which older releases need
      */
     public WalWriter(
             EntryLog log,
             MemoryStorage storage,
-            HardState written,
+            HardState writtenState,
             Clock clock,
-            SpanRing writes,
+            SpanRing writeSpans,
             SyncObserver observer,
             LogTruncator.SnapshotFiles snapshotFiles) {
         this.log = log;
         this.storage = storage;
-        this.written = written;
-        this.received = storage.hardState();
+        this.writtenState = writtenState;
+        this.receivedState = storage.hardState();
         this.clock = clock;
-        this.writes = writes;
+        this.writeSpans = writeSpans;
         this.observer = observer;
         this.snapshotFiles = snapshotFiles;
         this.markedIndex = storage.firstIndex() - 1;
         this.lastIndex = storage.lastIndex();
-        this.committedIndex = Math.min(written.commit(), lastIndex);
+        this.committedIndex = Math.min(writtenState.commit(), lastIndex);
     }
 
     /**
@@ -158,7 +159,7 @@ public final class WalWriter implements Agent {
             Runnable afterReports,
             Installer snapshotInstaller,
             AgentWaker newWaker) {
-        report = onStored;
+        reportStored = onStored;
         wakeRaft = afterReports;
         installer = snapshotInstaller;
         waker = newWaker;
@@ -173,7 +174,7 @@ public final class WalWriter implements Agent {
     }
 
     /** Hands over a hard state with a new commit index. Like {@link #append}, this wakes nobody. */
-    void commit(HardState state) {
+    void enqueueCommit(HardState state) {
         enqueue(state);
     }
 
@@ -250,7 +251,7 @@ public final class WalWriter implements Agent {
     @Override
     public int doWork() {
         // While a snapshot is being installed, the only work is to continue after it.
-        if (installing == null ? queue.isEmpty() : !isInstalled) {
+        if (appendAwaitingInstall == null ? queue.isEmpty() : !isSnapshotInstalled) {
             return 0;
         }
         try {
@@ -261,12 +262,12 @@ public final class WalWriter implements Agent {
     }
 
     private int writeBatch() throws IOException {
-        Message waiting = installing;
-        if (waiting != null) {
-            installing = null;
-            isInstalled = false;
-            stored(waiting);
-            deliver();
+        Message installedAppend = appendAwaitingInstall;
+        if (installedAppend != null) {
+            appendAwaitingInstall = null;
+            isSnapshotInstalled = false;
+            publishStored(installedAppend);
+            wakeRaftIfReported();
         }
         boolean mustSync = false;
         boolean hasSnapshot = false;
@@ -282,7 +283,7 @@ public final class WalWriter implements Agent {
             }
             if (batch.isEmpty()) {
                 writingSinceNanos = clock.monotonicNanos();
-                writes.begin(writingSinceNanos);
+                writeSpans.begin(writingSinceNanos);
             }
             batch.add(work);
             switch (work) {
@@ -293,16 +294,19 @@ public final class WalWriter implements Agent {
                 }
                 case HardState state -> mustSync |= write(state);
                 case Mark(SnapshotMetadata snapshot, Runnable _) -> {
-                    mark(snapshot);
-                    if (written.commit() < snapshot.index()) {
+                    writeMark(snapshot);
+                    if (writtenState.commit() < snapshot.index()) {
                         // After a restart, the database can be ahead of the logged commit index. A
                         // start ignores marks above the commit index, so raise that index with the
                         // same sync.
-                        written = new HardState(written.term(), written.vote(), snapshot.index());
-                        log.saveState(written);
+                        writtenState =
+                                new HardState(
+                                        writtenState.term(), writtenState.vote(), snapshot.index());
+                        log.saveState(writtenState);
                     }
                     mustSync = true;
                 }
+                // A Sync or a Shrink.
                 default -> mustSync = true;
             }
         }
@@ -310,18 +314,18 @@ public final class WalWriter implements Agent {
             long start = clock.monotonicNanos();
             log.sync();
             long took = clock.monotonicNanos() - start;
-            writes.end(lastIndex, start + took);
+            writeSpans.end(lastIndex, start + took);
             observer.synced(took, took > SLOW_NANOS);
         }
         // A batch without a sync is not recorded.
-        writes.cancel();
+        writeSpans.cancel();
         writingSinceNanos = NOT_WRITING;
-        int done = batch.size() + (waiting == null ? 0 : 1);
+        int done = batch.size() + (installedAppend == null ? 0 : 1);
         for (int i = 0; i < batch.size(); i++) {
             finish(batch.get(i));
         }
         batch.clear();
-        deliver();
+        wakeRaftIfReported();
         return done;
     }
 
@@ -334,7 +338,7 @@ public final class WalWriter implements Agent {
         Snapshot snapshot = message.snapshot();
         if (snapshot != null) {
             snapshotFiles.save(snapshot);
-            mark(snapshot.metadata());
+            writeMark(snapshot.metadata());
             lastIndex = snapshot.index();
             // Raise the commit index before the entries are written, because a start ignores a mark
             // above it. Otherwise, a crash that tore the log after these entries would leave a gap
@@ -343,14 +347,14 @@ public final class WalWriter implements Agent {
             mustSync = true;
         }
         if (!message.entries().isEmpty()) {
-            checkOrder(message.entries());
+            checkAndAdvanceLastIndex(message.entries());
             log.append(message.entries());
             mustSync = true;
         }
         boolean isRepeated =
-                message.commit() == received.commit()
-                        && message.term() == received.term()
-                        && message.vote() == received.vote();
+                message.commit() == receivedState.commit()
+                        && message.term() == receivedState.term()
+                        && message.vote() == receivedState.vote();
         return (!isRepeated && write(message.hardState())) || mustSync;
     }
 
@@ -359,23 +363,24 @@ public final class WalWriter implements Agent {
      * does.
      */
     private boolean write(HardState state) throws IOException {
-        received = state;
-        if (state.isEmpty() || state.equals(written)) {
+        receivedState = state;
+        if (state.isEmpty() || state.equals(writtenState)) {
             return false;
         }
-        checkOrder(state);
+        checkAndAdvanceCommit(state);
         log.saveState(state);
-        boolean mustSync = state.term() != written.term() || state.vote() != written.vote();
-        written = state;
+        boolean mustSync =
+                state.term() != writtenState.term() || state.vote() != writtenState.vote();
+        writtenState = state;
         return mustSync;
     }
 
     /**
      * Checks that the entries leave no gap and replace no committed entry, and updates {@link
-     * #lastIndex}. A log with a gap cannot be read again, and a committed entry may be the last
-     * copy.
+     * #lastIndex}. A gap would make the log unreadable, and a replaced entry might be the last copy
+     * of a committed one.
      */
-    private void checkOrder(List<Entry> entries) {
+    private void checkAndAdvanceLastIndex(List<Entry> entries) {
         long first = entries.getFirst().index();
         long last = entries.getLast().index();
         Check.that(
@@ -393,16 +398,16 @@ public final class WalWriter implements Agent {
      * Checks that a hard state follows the written one, and updates {@link #committedIndex}. A
      * member that forgets its term or its vote can elect a second leader.
      */
-    private void checkOrder(HardState state) {
+    private void checkAndAdvanceCommit(HardState state) {
         Check.that(
-                Long.compareUnsigned(state.term(), written.term()) >= 0,
+                Long.compareUnsigned(state.term(), writtenState.term()) >= 0,
                 "term %d follows term %d",
                 state.term(),
-                written.term());
+                writtenState.term());
         Check.that(
-                state.term() != written.term()
-                        || written.vote() == 0
-                        || state.vote() == written.vote(),
+                state.term() != writtenState.term()
+                        || writtenState.vote() == 0
+                        || state.vote() == writtenState.vote(),
                 "a second vote in term %d",
                 state.term());
         Check.that(
@@ -413,7 +418,7 @@ public final class WalWriter implements Agent {
         committedIndex = Math.max(committedIndex, state.commit());
     }
 
-    private void mark(SnapshotMetadata snapshot) throws IOException {
+    private void writeMark(SnapshotMetadata snapshot) throws IOException {
         Check.that(
                 snapshot.index() >= markedIndex,
                 "snapshot mark at index %d is older than the newest one at index %d",
@@ -427,39 +432,40 @@ public final class WalWriter implements Agent {
         if (work instanceof Message append) {
             Snapshot snapshot = append.snapshot();
             if (snapshot == null) {
-                stored(append);
+                publishStored(append);
                 return;
             }
             // Nothing from this append may be acknowledged before the snapshot is installed.
-            installing = append;
+            appendAwaitingInstall = append;
             installer.install(
                     snapshot,
                     () -> {
-                        isInstalled = true;
+                        isSnapshotInstalled = true;
                         waker.wake();
                     });
         } else if (work instanceof Mark(SnapshotMetadata snapshot, Runnable done)) {
-            // The responses so far must not wait for the disk.
-            deliver();
+            // Releasing files may wait for the disk, which must not delay the appends reported so
+            // far.
+            wakeRaftIfReported();
             log.releaseTo(snapshot.index());
             done.run();
         } else if (work instanceof Sync(Runnable done)) {
             done.run();
         } else if (work instanceof Shrink(long durableIndex)) {
-            deliver();
-            log.shrink(durableIndex <= written.commit() ? durableIndex : 0);
+            wakeRaftIfReported();
+            log.shrink(durableIndex <= writtenState.commit() ? durableIndex : 0);
         }
     }
 
     /** Adds a durable append to raft's storage in memory, and reports it to the raft loop. */
-    private void stored(Message message) throws IOException {
+    private void publishStored(Message message) throws IOException {
         Snapshot snapshot = message.snapshot();
         if (snapshot != null) {
             resetStorageTo(snapshot);
         }
         storage.append(message.entries());
-        report.accept(message);
-        hasReported = true;
+        reportStored.accept(message);
+        raftNeedsWaking = true;
     }
 
     private void resetStorageTo(Snapshot snapshot) throws IOException {
@@ -472,9 +478,9 @@ public final class WalWriter implements Agent {
     }
 
     /** Arranges a turn of the raft loop, if appends were reported to it since the last call. */
-    private void deliver() {
-        if (hasReported) {
-            hasReported = false;
+    private void wakeRaftIfReported() {
+        if (raftNeedsWaking) {
+            raftNeedsWaking = false;
             wakeRaft.run();
         }
     }

@@ -44,8 +44,8 @@ public final class CorruptionChecks {
             "members have different keys, and no majority tells who is wrong: remove nobody before"
                     + " you have compared all of them";
 
-    /** This member's keys. */
-    public interface Keys {
+    /** The hashes of this member's keys. */
+    public interface LocalHashes {
         /** Hashes the keys as of a revision, 0 for the current one. */
         HashResult hash(long revision) throws MvccException;
 
@@ -54,7 +54,7 @@ public final class CorruptionChecks {
     }
 
     private final LocalMember member;
-    private final Keys keys;
+    private final LocalHashes localHashes;
     private final PeerHashes peers;
     private final InternalProposer proposals;
     private final long timeoutNanos;
@@ -64,12 +64,16 @@ public final class CorruptionChecks {
     private long lastCheckedRevision;
 
     /**
-     * @param timeoutNanos how long to wait until this member has applied what the others had
+     * @param timeoutNanos how long to wait for this member to catch up with the others
      */
     public CorruptionChecks(
-            LocalMember member, Keys keys, PeerHashes peers, long timeoutNanos, Log log) {
+            LocalMember member,
+            LocalHashes localHashes,
+            PeerHashes peers,
+            long timeoutNanos,
+            Log log) {
         this.member = member;
-        this.keys = keys;
+        this.localHashes = localHashes;
         this.peers = peers;
         this.proposals = new InternalProposer(member);
         this.timeoutNanos = timeoutNanos;
@@ -81,8 +85,8 @@ public final class CorruptionChecks {
      * members differ, a majority must have the same keys as this one.
      */
     public boolean isConsistentAtStart() throws InterruptedException, MvccException {
-        HashResult own = keys.hash(CURRENT_REVISION);
-        List<MemberHash> others = peers.at(own.revision());
+        HashResult own = localHashes.hash(CURRENT_REVISION);
+        List<MemberHash> others = peers.fetchAt(own.revision());
         HashVote vote = vote(own, others);
         if (vote.isSplit()) {
             log.error(REMEDY_WITHOUT_MAJORITY, "revision", own.revision());
@@ -93,19 +97,18 @@ public final class CorruptionChecks {
 
     /** Compares the current keys. Only for the leader. */
     public void checkCurrent() throws InterruptedException, MvccException {
-        HashResult before = keys.hash(CURRENT_REVISION);
-        List<MemberHash> others = peers.at(before.revision());
-        // This blocks until the member has applied all that the others had applied.
-        if (!isUpToDate()) {
+        HashResult before = localHashes.hash(CURRENT_REVISION);
+        List<MemberHash> others = peers.fetchAt(before.revision());
+        if (!awaitUpToDate()) {
             return;
         }
         // Without a write or a compaction in between, the second hash must equal the first.
-        HashResult after = keys.hash(CURRENT_REVISION);
-        boolean isOwnChanged =
+        HashResult after = localHashes.hash(CURRENT_REVISION);
+        boolean hasOwnHashChanged =
                 after.hash() != before.hash()
                         && after.revision() == before.revision()
                         && after.compactRevision() == before.compactRevision();
-        if (isOwnChanged) {
+        if (hasOwnHashChanged) {
             log.warn("found hash mismatch", "revision", before.revision());
             raiseAlarm(member.memberId(), REMEDY_FOR_OWN_CHANGE);
             return;
@@ -118,9 +121,9 @@ public final class CorruptionChecks {
 
     /**
      * Raises the alarm if another member has a later revision or compaction than {@code after}, and
-     * returns whether it did. When this member computed {@code after}, it had applied everything
-     * that the others had applied when they responded. So such a member has executed something that
-     * this member rejected, or vice versa.
+     * returns whether it did. This member caught up with the others before it computed {@code
+     * after}. So a member that is still ahead has executed something that this member rejected, or
+     * vice versa.
      */
     private boolean raiseAlarmIfAnyAhead(
             List<MemberHash> others, HashResult before, HashResult after) {
@@ -150,18 +153,18 @@ public final class CorruptionChecks {
                 "timeout",
                 GoDuration.format(timeoutNanos));
         List<HashResult> unchecked =
-                keys.compactionHashes().stream()
+                localHashes.compactionHashes().stream()
                         .takeWhile(own -> own.revision() > lastCheckedRevision)
                         .toList();
-        compare(unchecked);
+        compareCompactions(unchecked);
         log.info("finished compaction hash check", "number-of-hashes-checked", unchecked.size());
     }
 
     /** Compares compactions until one raises an alarm, or all members agree on one. */
-    private void compare(List<HashResult> newestFirst) throws InterruptedException {
+    private void compareCompactions(List<HashResult> newestFirst) throws InterruptedException {
         for (HashResult own : newestFirst) {
             List<MemberHash> comparable =
-                    peers.at(own.revision()).stream()
+                    peers.fetchAt(own.revision()).stream()
                             .filter(other -> other.compactRevision() == own.compactRevision())
                             .toList();
             warnOfDifferences("found different hash of a compaction", own, comparable);
@@ -207,7 +210,7 @@ public final class CorruptionChecks {
     /**
      * Waits until this member has applied everything that was committed before; false if it cannot.
      */
-    private boolean isUpToDate() throws InterruptedException {
+    private boolean awaitUpToDate() throws InterruptedException {
         CompletableFuture<Boolean> reached = new CompletableFuture<>();
         member.readBarrier(
                 BarrierCallback.of(() -> reached.complete(true), _ -> reached.complete(false)));

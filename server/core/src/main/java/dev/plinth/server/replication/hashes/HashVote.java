@@ -22,10 +22,10 @@ import java.util.stream.Collectors;
  * @param isSplit whether members differ without a majority
  */
 record HashVote(List<Long> minority, boolean isSplit) {
-    private static final int WITNESSES_MIN = 2;
+    private static final int MAJORITY_SIZE_MIN = 2;
 
     /** Identifies the state of a member's keys. Members with equal values have the same keys. */
-    private record Keys(long compactRevision, long hash) {}
+    private record Fingerprint(long compactRevision, long hash) {}
 
     /**
      * Compares hashes of the same revision.
@@ -38,30 +38,38 @@ record HashVote(List<Long> minority, boolean isSplit) {
                         .filter(member -> !member.isLearner())
                         .map(ClusterMember::id)
                         .collect(Collectors.toSet());
-        int majority = Math.max(WITNESSES_MIN, Quorum.size(voters.size()));
-        Map<Keys, List<Long>> holders = new HashMap<>();
+        int majority = Math.max(MAJORITY_SIZE_MIN, Quorum.size(voters.size()));
+        Map<Fingerprint, List<Long>> membersByFingerprint = new HashMap<>();
         for (MemberHash hash : hashes) {
-            holders.computeIfAbsent(
-                            new Keys(hash.compactRevision(), hash.hash()), _ -> new ArrayList<>())
+            membersByFingerprint
+                    .computeIfAbsent(
+                            new Fingerprint(hash.compactRevision(), hash.hash()),
+                            _ -> new ArrayList<>())
                     .add(hash.memberId());
         }
-        for (Map.Entry<Keys, List<Long>> group : holders.entrySet()) {
+        for (Map.Entry<Fingerprint, List<Long>> group : membersByFingerprint.entrySet()) {
             if (group.getValue().stream().filter(voters::contains).count() >= majority) {
                 return new HashVote(
-                        membersDifferingFrom(group.getKey(), holders), /* isSplit= */ false);
+                        membersDifferingFrom(group.getKey(), membersByFingerprint),
+                        /* isSplit= */ false);
             }
         }
         boolean isSplit =
-                holders.keySet().stream()
-                        .anyMatch(keys -> !membersDifferingFrom(keys, holders).isEmpty());
+                membersByFingerprint.keySet().stream()
+                        .anyMatch(fingerprint ->
+                                !membersDifferingFrom(fingerprint, membersByFingerprint).isEmpty());
         return new HashVote(List.of(), isSplit);
     }
 
-    /** Returns the members that have the same compaction as {@code keys}, but a different hash. */
-    private static List<Long> membersDifferingFrom(Keys keys, Map<Keys, List<Long>> holders) {
-        return holders.entrySet().stream()
-                .filter(group -> group.getKey().compactRevision() == keys.compactRevision())
-                .filter(group -> group.getKey().hash() != keys.hash())
+    /**
+     * Returns the members that have the same compaction as {@code fingerprint}, but a different
+     * hash.
+     */
+    private static List<Long> membersDifferingFrom(
+            Fingerprint fingerprint, Map<Fingerprint, List<Long>> membersByFingerprint) {
+        return membersByFingerprint.entrySet().stream()
+                .filter(group -> group.getKey().compactRevision() == fingerprint.compactRevision())
+                .filter(group -> group.getKey().hash() != fingerprint.hash())
                 .flatMap(group -> group.getValue().stream())
                 .sorted()
                 .toList();

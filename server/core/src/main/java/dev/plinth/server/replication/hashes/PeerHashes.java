@@ -9,34 +9,34 @@ import org.jspecify.annotations.Nullable;
 /** Asks all other members for the hashes of their keys. Blocks. */
 public final class PeerHashes {
     /** Asks one member over the network. */
-    public interface Ask {
+    public interface HashClient {
         /** The hash at the revision; null if the member has none or cannot be reached. */
         @Nullable MemberHash hash(ClusterMember other, long revision) throws InterruptedException;
     }
 
     private final LocalMember member;
-    private final Ask ask;
+    private final HashClient client;
 
     /**
      * @param member this member, which knows the others
-     * @param ask asks one of them
+     * @param client asks one of them
      */
-    public PeerHashes(LocalMember member, Ask ask) {
+    public PeerHashes(LocalMember member, HashClient client) {
         this.member = member;
-        this.ask = ask;
+        this.client = client;
     }
 
     /**
      * Asks the other members one after another for their hash at the revision. Leaves out those
      * that give none.
      */
-    List<MemberHash> at(long revision) throws InterruptedException {
+    List<MemberHash> fetchAt(long revision) throws InterruptedException {
         List<MemberHash> hashes = new ArrayList<>();
         for (ClusterMember other : member.members()) {
             if (other.id() == member.memberId()) {
                 continue;
             }
-            MemberHash response = ask.hash(other, revision);
+            MemberHash response = client.hash(other, revision);
             if (response != null) {
                 hashes.add(response);
             }

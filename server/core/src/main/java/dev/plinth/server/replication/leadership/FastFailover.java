@@ -17,20 +17,21 @@ import java.util.function.LongPredicate;
  * Replaces a leader whose process has ended, without waiting for the election timeout.
  *
  * <p>The transport notices a crashed process within milliseconds, because its connections close and
- * its address refuses new ones. It reports that to {@link #ended}, and the followers then forget
- * the leader. From then on they vote for another one, and new proposals wait for it instead of
- * being sent to the old one and lost. The followers campaign one after another, so that they do not
- * split the votes. Members that have finished their warm-up go before those that are still
- * <em>cold</em>.
+ * its address refuses new ones. It reports that to {@link #onProcessEnded}, and the followers then
+ * forget the leader. From then on they vote for other candidates, and new proposals wait for the
+ * new leader instead of being sent to the old one and lost. The followers campaign one after
+ * another, so that they do not split the votes. Members that have finished their warm-up go before
+ * those that are still <em>cold</em>.
  *
  * <p>The report can be wrong. If only this member got it, it follows the leader again after the
  * next heartbeat, and the other members do not vote against a leader that they hear. If all got it,
  * the old leader lives on beside the new one and may renew leases. A new Plinth leader extends the
  * leases enough to cover that, but an etcd does not. So until the election timeout, this member
- * only votes for candidates whose requests are {@link #marked} as coming from Plinth.
+ * only votes for candidates whose requests are marked as coming from Plinth ({@link
+ * #withPlinthMark}).
  *
- * <p>The members of a group that has just started have no leader either, and use the same order if
- * they are told to {@link #campaignAtStart}.
+ * <p>A raft group that has just started has no leader either. After {@link #campaignAtStart}, its
+ * members also campaign one after another.
  *
  * <p>A learner never campaigns, so raft lets it believe in its last leader for ever. This class
  * makes it give up a leader that is silent for the election timeout, as a voter does.
@@ -49,51 +50,51 @@ public final class FastFailover {
      * the old leader's renewals. It is sent in the request's {@code context} field. etcd ignores
      * every value there except the one for a transfer of the leadership.
      */
-    private static final Bytes OUTLASTS_OLD_LEADER = Bytes.utf8("OutlastsOldLeader");
+    private static final Bytes PLINTH_MARK = Bytes.utf8("OutlastsOldLeader");
 
-    private final boolean isPreVote;
+    private final boolean usesPreVote;
     private final int electionTicks;
 
     /**
-     * Shuffles the order of the campaigns. It is 0 unless {@link #amongMany} was called, and
-     * members then campaign in the order of their IDs.
+     * Shuffles the order of the campaigns. Without a call of {@link #varyCampaignOrderBy}, it is 0,
+     * and members campaign in the order of their IDs.
      */
-    private long groupId;
+    private long orderSeed;
 
     /**
      * How many ticks are left of the election timeout after this member has given up its leader
      * early.
      */
-    private int earlyTicks;
+    private int earlyLossTicksLeft;
 
     /** Ticks until this member campaigns; 0 if it does not plan to. */
-    private int ticksLeft;
+    private int ticksUntilCampaign;
 
     /** Whether the first campaign after the start has yet to be planned. */
-    private boolean isStarting;
+    private boolean needsFirstCampaign;
 
     /** For how many ticks this learner has not heard from a leader. */
     private int silentTicks;
 
     /**
-     * @param isPreVote whether this member asks the others before it starts a new term. If not, it
-     *     waits for the election timeout, because a campaign after a wrong report would depose the
-     *     leader.
+     * @param usesPreVote whether this member asks the others before it starts a new term. If not,
+     *     it waits for the election timeout, because a campaign after a wrong report would depose
+     *     the leader.
      */
-    public FastFailover(boolean isPreVote, int electionTicks) {
+    public FastFailover(boolean usesPreVote, int electionTicks) {
         this.electionTicks = electionTicks;
-        this.isPreVote = isPreVote;
+        this.usesPreVote = usesPreVote;
     }
 
     /**
-     * Says that this raft group is one of many, as keyspaces are, which all lose their leaders
-     * together. Each group then has its own order of campaigns, which spreads the new leaders. And
-     * since their elections wait for the same cores and disks, they take longer than the gap
-     * between two campaigns: see {@link #givesWay}.
+     * Gives this raft group its own order of campaigns, derived from its ID. This is for keyspaces,
+     * where many groups lose their leaders together; the different orders spread the new leaders.
+     * It also enables {@link #admitRivalRequest}: the many elections compete for cores and disks,
+     * so one campaign may still be running when the next member's begins.
      */
-    public void amongMany(long id) {
+    public void varyCampaignOrderBy(long groupId) {
         // The lowest bit is set, because 0 would mean that this method was not called.
-        groupId = id | 1;
+        orderSeed = groupId | 1;
     }
 
     /**
@@ -101,35 +102,36 @@ public final class FastFailover {
      * has heard of a leader or a candidate by then. If the group has a leader, the others refuse.
      */
     public void campaignAtStart() {
-        isStarting = isPreVote;
+        needsFirstCampaign = usesPreVote;
     }
 
     /** Plans the campaign of {@link #campaignAtStart}. Call this before each {@link #tick}. */
     public void planFirstCampaign(RawNode node, ConfState members, LongPredicate isInContact) {
-        if (!isStarting) {
+        if (!needsFirstCampaign) {
             return;
         }
         List<Long> present = members.voters().stream().filter(isInContact::test).toList();
         if (!isWithoutLeader(node)) {
-            isStarting = false;
+            needsFirstCampaign = false;
         } else if (Quorum.isMajority(present.size(), members.voters().size())) {
             // Members that start together do not know yet which of them are cold.
-            plan(node, present, id -> isBefore(id, node.basicStatus().id()));
+            planCampaign(node, present, id -> isBefore(id, node.basicStatus().id()));
         }
     }
 
     /**
-     * Starts the election timeout of {@link #isEarly}, and schedules this member's campaign.
+     * Starts the election timeout of {@link #hasLostLeaderEarly}, and schedules this member's
+     * campaign.
      *
      * @param goesFirst whether a candidate campaigns before this member
      */
-    private void plan(RawNode node, List<Long> candidates, LongPredicate goesFirst) {
-        isStarting = false;
-        earlyTicks = electionTicks;
-        if (isPreVote && candidates.contains(node.basicStatus().id())) {
+    private void planCampaign(RawNode node, List<Long> candidates, LongPredicate goesFirst) {
+        needsFirstCampaign = false;
+        earlyLossTicksLeft = electionTicks;
+        if (usesPreVote && candidates.contains(node.basicStatus().id())) {
             long earlier = candidates.stream().filter(goesFirst::test).count();
             // The first member in the order campaigns at the next tick.
-            ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
+            ticksUntilCampaign = 1 + TICKS_APART * Math.toIntExact(earlier);
         }
     }
 
@@ -139,28 +141,28 @@ public final class FastFailover {
 
     /** A member's place in the order of the campaigns. The lowest unsigned value goes first. */
     private long rank(long id) {
-        if (groupId == 0) {
+        if (orderSeed == 0) {
             return id;
         }
-        long mixed = (id ^ groupId) * GOLDEN_RATIO;
+        long mixed = (id ^ orderSeed) * GOLDEN_RATIO;
         return (mixed ^ (mixed >>> Integer.SIZE)) * GOLDEN_RATIO;
     }
 
     /**
      * Handles a rival's request so that two campaigns do not split the votes. This only has an
-     * effect after {@link #amongMany}. A member cancels its planned campaign when a rival whose log
-     * is at least as long has begun. If both have begun, the one whose turn is first ignores the
-     * other's pre-vote, unless the other has the longer log.
+     * effect after {@link #varyCampaignOrderBy}. A member cancels its planned campaign if a rival
+     * is already campaigning with a log that is at least as long. If both are campaigning, the one
+     * that is first in the order ignores the other's pre-vote, unless the other has the longer log.
      *
      * @return whether raft may see this request for a vote or pre-vote
      */
-    public boolean givesWay(RawNode node, Message request) {
-        if (groupId == 0 || !(isEarly() || isStarting)) {
+    public boolean admitRivalRequest(RawNode node, Message request) {
+        if (orderSeed == 0 || !(hasLostLeaderEarly() || needsFirstCampaign)) {
             return true;
         }
         if (request.index() >= node.lastIndex()) {
-            ticksLeft = 0;
-            isStarting = false;
+            ticksUntilCampaign = 0;
+            needsFirstCampaign = false;
         }
         BasicStatus own = node.basicStatus();
         Role role = own.softState().role();
@@ -189,7 +191,7 @@ public final class FastFailover {
      *
      * @param isCold whether a member is still warming up
      */
-    public void ended(
+    public void onProcessEnded(
             RawNode node,
             long memberId,
             ConfState members,
@@ -200,12 +202,14 @@ public final class FastFailover {
         }
         node.forgetLeader();
         long localId = node.basicStatus().id();
-        // A cold member gives up its place only to a voter that is there to take it.
+        // Warm voters go before cold ones. But a cold member gives up its place only to a warm
+        // voter that is connected.
         LongPredicate goesFirst =
                 isCold.test(localId)
                         ? id -> isBefore(id, localId) || (!isCold.test(id) && isInContact.test(id))
                         : id -> isBefore(id, localId) && !isCold.test(id);
-        plan(node, members.voters().stream().filter(id -> id != memberId).toList(), goesFirst);
+        planCampaign(
+                node, members.voters().stream().filter(id -> id != memberId).toList(), goesFirst);
     }
 
     /**
@@ -213,18 +217,19 @@ public final class FastFailover {
      * per tick.
      */
     public boolean tick(RawNode node) {
-        if (isEarly()) {
-            earlyTicks = node.basicStatus().softState().lead() == 0 ? earlyTicks - 1 : 0;
+        if (hasLostLeaderEarly()) {
+            earlyLossTicksLeft =
+                    node.basicStatus().softState().lead() == 0 ? earlyLossTicksLeft - 1 : 0;
         }
-        if (ticksLeft == 0) {
+        if (ticksUntilCampaign == 0) {
             return false;
         }
-        ticksLeft--;
-        return ticksLeft == 0 && isWithoutLeader(node);
+        ticksUntilCampaign--;
+        return ticksUntilCampaign == 0 && isWithoutLeader(node);
     }
 
     /** Notes a message, so that a learner knows whether its leader is silent. */
-    public void heard(Message message) {
+    public void onMessage(Message message) {
         switch (message.type()) {
             case APP, HEARTBEAT, SNAP -> silentTicks = 0;
             default -> {}
@@ -241,37 +246,37 @@ public final class FastFailover {
 
     /** Whether one of the next ticks may start a campaign that does not wait for the timeout. */
     public boolean plansCampaign() {
-        return ticksLeft > 0 || isStarting;
+        return ticksUntilCampaign > 0 || needsFirstCampaign;
     }
 
     /**
      * Whether this member has given up its leader early, and the election timeout is not over yet.
      */
-    public boolean isEarly() {
-        return earlyTicks > 0;
+    public boolean hasLostLeaderEarly() {
+        return earlyLossTicksLeft > 0;
     }
 
     /**
-     * Whether raft may see this request for a vote or pre-vote. While {@link #isEarly} is true, the
-     * request must have a context: Plinth's mark, or that of a transfer.
+     * Whether raft may see this request for a vote or pre-vote. While {@link #hasLostLeaderEarly}
+     * is true, the request must have a context: Plinth's mark, or that of a transfer.
      */
     public boolean mayConsider(Message request) {
-        return !isEarly() || request.context().length() > 0;
+        return !hasLostLeaderEarly() || request.context().length() > 0;
     }
 
     /**
      * Returns this member's request for a vote or pre-vote with the mark that {@link #mayConsider}
      * looks for. A request that already has a context keeps it.
      */
-    public static Message marked(Message request) {
+    public static Message withPlinthMark(Message request) {
         return request.context().length() > 0
                 ? request
-                : request.toBuilder().context(OUTLASTS_OLD_LEADER).build();
+                : request.toBuilder().context(PLINTH_MARK).build();
     }
 
     /** Whether no leader is known and no election of this member is running. */
     public static boolean isWithoutLeader(RawNode node) {
-        SoftState now = node.basicStatus().softState();
-        return now.lead() == 0 && now.role() == Role.FOLLOWER;
+        SoftState softState = node.basicStatus().softState();
+        return softState.lead() == 0 && softState.role() == Role.FOLLOWER;
     }
 }

@@ -9,7 +9,7 @@ import java.util.Map;
 /**
  * Detects heartbeats that this leader sends more than two intervals after the previous one. Its
  * followers are then about to start an election, because of this machine and not because of the
- * network. Only for the raft loop; takes one lookup per heartbeat.
+ * network. Only the raft loop may use this class. Each heartbeat costs one map lookup.
  */
 public final class LateHeartbeats {
     private final long intervalNanos;
@@ -28,7 +28,7 @@ public final class LateHeartbeats {
     }
 
     /** Records a heartbeat to a member, and warns if it is late. */
-    public void sent(long memberId, long nowNanos) {
+    public void recordSent(long memberId, long nowNanos) {
         Long last = lastSentNanos.put(memberId, nowNanos);
         long exceeded = last == null ? 0 : nowNanos - last - 2 * intervalNanos;
         if (exceeded > 0) {
@@ -52,7 +52,7 @@ public final class LateHeartbeats {
     }
 
     /** Allows the next heartbeat to each member to come {@code nanos} later without a warning. */
-    public void allow(long nanos) {
+    public void allowDelay(long nanos) {
         lastSentNanos.replaceAll((_, last) -> last + nanos);
     }
 

@@ -18,12 +18,10 @@ public final class LeaderWaits {
         return wait.done();
     }
 
-    /**
-     * Completes the waits for this member, which is the current leader; 0 if there is no leader.
-     */
-    public void leaderIs(long memberId) {
+    /** Completes the waits for the current leader. Pass 0 if there is no leader. */
+    public void completeWaitsFor(long leaderId) {
         for (Wait wait : waits) {
-            if (wait.memberId() == memberId) {
+            if (wait.memberId() == leaderId) {
                 wait.done().complete(null);
             }
         }

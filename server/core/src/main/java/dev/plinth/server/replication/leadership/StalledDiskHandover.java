@@ -16,18 +16,21 @@ import java.util.function.LongSupplier;
  * Transfers the leadership when this member's disk hangs.
  *
  * <p>If a write never returns, the leader still sends heartbeats, because the raft loop does no
- * disk I/O. So no one starts an election, but the leader applies nothing and its clients wait. When
- * a write has been running for an election timeout, we therefore transfer the leadership to a voter
- * that has stored what this member could not, which proves that its disk works. If there is no such
- * voter, for example because all disks hang, a transfer would not help, and nothing happens. A
- * failed transfer is retried. raft aborts it after an election timeout, and by then it has noticed
- * if the target is dead.
+ * disk I/O. So no one starts an election, but the leader applies nothing and its clients wait.
+ *
+ * <p>When a write has been running for an election timeout, we therefore transfer the leadership.
+ * The successor must be a voter that has stored an entry which this member could not store. That
+ * proves that the voter's disk works. If there is no such voter, for example because all disks
+ * hang, nothing happens.
+ *
+ * <p>A failed transfer is retried. raft aborts a transfer after an election timeout, and knows by
+ * then whether the target is dead.
  *
  * <p>The raft loop calls this once per tick. Unless a write hangs, it costs one comparison.
  */
 public final class StalledDiskHandover {
     private final LongSupplier writingNanos;
-    private final long limitNanos;
+    private final long stallThresholdNanos;
     private final LongPredicate isCold;
     private final Log log;
 
@@ -36,21 +39,21 @@ public final class StalledDiskHandover {
 
     /**
      * @param writingNanos how long the log's current write has been running; 0 if there is none
-     * @param limitNanos after this time, the disk counts as hanging
+     * @param stallThresholdNanos after this time, the disk counts as hanging
      * @param isCold whether a member's process is still warming up
      */
     public StalledDiskHandover(
-            LongSupplier writingNanos, long limitNanos, LongPredicate isCold, Log log) {
+            LongSupplier writingNanos, long stallThresholdNanos, LongPredicate isCold, Log log) {
         this.isCold = isCold;
         this.writingNanos = writingNanos;
-        this.limitNanos = limitNanos;
+        this.stallThresholdNanos = stallThresholdNanos;
         this.log = log;
     }
 
     /** Begins a transfer if this member leads, its write hangs, and no transfer is running. */
     public void tick(RawNode node) {
-        long running = writingNanos.getAsLong();
-        if (running < limitNanos) {
+        long writeNanos = writingNanos.getAsLong();
+        if (writeNanos < stallThresholdNanos) {
             isRetry = false;
             return;
         }
@@ -69,9 +72,8 @@ public final class StalledDiskHandover {
         long firstUnstored = own.match() + 1;
         OptionalLong best = SuccessorRanking.best(status, firstUnstored, responds);
         if (best.isPresent()) {
-            // The first attempt prefers a voter that has finished its warm-up. Its disk may have
-            // stopped since, so a retry
-            // chooses only by the length of the logs.
+            // The first attempt prefers a voter that has finished its warm-up. That voter's disk
+            // may have stalled since, so a retry chooses only by the length of the logs.
             long successor =
                     isRetry
                             ? best.getAsLong()
@@ -82,7 +84,7 @@ public final class StalledDiskHandover {
                     "a write to the log hangs; transferring leadership to a member that has stored"
                             + " more",
                     "running-for",
-                    GoDuration.format(running),
+                    GoDuration.format(writeNanos),
                     "transferee-member-id",
                     MemberIds.text(successor),
                     "remedy",

@@ -1,6 +1,6 @@
 /**
- * Notices a leader that has ended, is late or has a stalled disk, and chooses its successor. The
- * raft loop calls these classes.
+ * Notices when a leader's process has ended, its heartbeats are late or its disk has stalled, and
+ * chooses its successor. The raft loop calls these classes.
  */
 @NullMarked
 package dev.plinth.server.replication.leadership;

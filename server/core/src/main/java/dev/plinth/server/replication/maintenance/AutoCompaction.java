@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * On the leader, compacts history that is older than the configured retention. A failed compaction
  * is retried in the next turn. If someone else has already compacted, that counts as success.
  *
- * <p>One thread calls {@link #turn}, every {@link #intervalNanos}.
+ * <p>One thread calls {@link #compactIfDue}, every {@link #intervalNanos}.
  */
 public final class AutoCompaction {
     private static final long HOUR_NANOS = 3_600_000_000_000L;
@@ -32,7 +32,7 @@ public final class AutoCompaction {
          *
          * @return the revision to compact; 0 or less for none
          */
-        long due(long currentRevision, long nowNanos);
+        long dueRevision(long currentRevision, long nowNanos);
 
         /** Records that the history has been compacted at this revision. */
         void compacted(long revision, long nowNanos);
@@ -41,17 +41,17 @@ public final class AutoCompaction {
         String mode();
 
         /** The field of log lines that says how much history is kept. */
-        Map.Entry<String, Object> retention();
+        Map.Entry<String, Object> retentionLogField();
     }
 
     private final LocalMember member;
     private final LongSupplier currentRevision;
     private final Clock clock;
     private final Log log;
-    private final InternalProposer proposals;
+    private final InternalProposer proposer;
     private final Policy policy;
     private final long intervalNanos;
-    private volatile boolean isUnderWay;
+    private volatile boolean isCompacting;
 
     private AutoCompaction(
             LocalMember member,
@@ -64,7 +64,7 @@ public final class AutoCompaction {
         this.currentRevision = currentRevision;
         this.clock = clock;
         this.log = log;
-        this.proposals = new InternalProposer(member);
+        this.proposer = new InternalProposer(member);
         this.policy = policy;
         this.intervalNanos = intervalNanos;
     }
@@ -104,42 +104,43 @@ public final class AutoCompaction {
                 REVISION_INTERVAL_NANOS);
     }
 
-    /** How often to call {@link #turn}. */
+    /** How often to call {@link #compactIfDue}. */
     public long intervalNanos() {
         return intervalNanos;
     }
 
     /** Compacts if necessary. */
-    public void turn() {
-        long due = policy.due(currentRevision.getAsLong(), clock.monotonicNanos());
-        if (due <= 0 || isUnderWay || member.leaderId() != member.memberId()) {
+    public void compactIfDue() {
+        long revision = policy.dueRevision(currentRevision.getAsLong(), clock.monotonicNanos());
+        if (revision <= 0 || isCompacting || member.leaderId() != member.memberId()) {
             return;
         }
-        isUnderWay = true;
+        isCompacting = true;
         long startNanos = clock.monotonicNanos();
-        Map.Entry<String, Object> kept = policy.retention();
+        Map.Entry<String, Object> retentionField = policy.retentionLogField();
         log.info(
                 "starting auto " + policy.mode() + " compaction",
                 "revision",
-                due,
-                kept.getKey(),
-                kept.getValue());
-        proposals.propose(
+                revision,
+                retentionField.getKey(),
+                retentionField.getValue());
+        proposer.propose(
                 InternalRaftRequest.COMPACTION_FIELD_NUMBER,
-                CompactionRequest.newBuilder().setRevision(due).build(),
-                refusal -> ended(due, startNanos, refusal));
+                CompactionRequest.newBuilder().setRevision(revision).build(),
+                refusal -> onCompactionResult(revision, startNanos, refusal));
     }
 
-    private void ended(long revision, long startNanos, @Nullable RefusedException refusal) {
-        Map.Entry<String, Object> kept = policy.retention();
+    private void onCompactionResult(
+            long revision, long startNanos, @Nullable RefusedException refusal) {
+        Map.Entry<String, Object> retentionField = policy.retentionLogField();
         if (refusal == null || refusal.error() == EtcdError.COMPACTED) {
             policy.compacted(revision, clock.monotonicNanos());
             log.info(
                     "completed auto " + policy.mode() + " compaction",
                     "revision",
                     revision,
-                    kept.getKey(),
-                    kept.getValue(),
+                    retentionField.getKey(),
+                    retentionField.getValue(),
                     "took",
                     GoDuration.format(clock.monotonicNanos() - startNanos));
         } else {
@@ -147,14 +148,14 @@ public final class AutoCompaction {
                     "failed auto " + policy.mode() + " compaction",
                     "revision",
                     revision,
-                    kept.getKey(),
-                    kept.getValue(),
+                    retentionField.getKey(),
+                    retentionField.getValue(),
                     "retry-interval",
                     GoDuration.format(intervalNanos),
                     "error",
                     refusal.error().toString());
         }
-        isUnderWay = false;
+        isCompacting = false;
     }
 
     private static final class Periodic implements Policy {
@@ -175,13 +176,13 @@ public final class AutoCompaction {
             this.pauseNanos = periodNanos;
             this.lastCompactedNanos = nowNanos;
             long interval = Math.max(1, Math.min(periodNanos, HOUR_NANOS) / SAMPLES_PER_PERIOD);
-            // One sample more than a period has intervals, so that the oldest is a whole period
-            // old.
+            // Keep one sample more than there are intervals in a period, so that the oldest sample
+            // is a whole period old.
             this.samplesMax = (int) Math.min(Integer.MAX_VALUE - 1, periodNanos / interval) + 1;
         }
 
         @Override
-        public long due(long currentRevision, long nowNanos) {
+        public long dueRevision(long currentRevision, long nowNanos) {
             Long oldest = samples.peekFirst();
             boolean isDue =
                     oldest != null
@@ -207,22 +208,22 @@ public final class AutoCompaction {
         }
 
         @Override
-        public Map.Entry<String, Object> retention() {
+        public Map.Entry<String, Object> retentionLogField() {
             return Map.entry("compact-period", GoDuration.format(periodNanos));
         }
     }
 
     private static final class ByRevision implements Policy {
-        private final long revisions;
+        private final long keptRevisions;
         private volatile long lastCompactedRevision;
 
-        ByRevision(long revisions) {
-            this.revisions = revisions;
+        ByRevision(long keptRevisions) {
+            this.keptRevisions = keptRevisions;
         }
 
         @Override
-        public long due(long currentRevision, long nowNanos) {
-            long due = currentRevision - revisions;
+        public long dueRevision(long currentRevision, long nowNanos) {
+            long due = currentRevision - keptRevisions;
             return due == lastCompactedRevision ? 0 : due;
         }
 
@@ -232,8 +233,8 @@ public final class AutoCompaction {
         }
 
         @Override
-        public Map.Entry<String, Object> retention() {
-            return Map.entry("revision-compaction-retention", revisions);
+        public Map.Entry<String, Object> retentionLogField() {
+            return Map.entry("revision-compaction-retention", keptRevisions);
         }
 
         @Override

@@ -15,72 +15,70 @@ import java.io.IOException;
  * more entries because they need the page. And it restarts the member if a leader's snapshot is
  * waiting to be installed. One thread.
  *
- * <p>The only member of a cluster can, even after it has stalled, serve linearizable reads, because
- * it has acknowledged nothing beyond its state. After a restart it no longer knows that: the log
- * may have entries that it acknowledged before the page was damaged. So it notes its applied index
- * in a file, which the next start removes before it can acknowledge anything.
+ * <p>In a cluster of one, a stalled member can still serve linearizable reads, because it has
+ * applied every write that it has acknowledged. After a restart it could not be sure of that: it
+ * might stall earlier, while it replays acknowledged entries. So it writes its applied index to a
+ * file. The next start reads that file, and removes it before it can acknowledge any further write.
  */
 public final class DamageMonitor {
-    private static final String WAYS_OUT =
+    private static final String REMEDY =
             "replace this member, or restore a snapshot or a backup if it is the only one; as a last resort, stop it and delete"
                     + " member/snap/db.sums.* to accept the page as it is; see \"Damaged files\" in docs/operate/troubleshooting.md";
 
     private final ConsensusMember member;
-    private final ApplyLoop apply;
+    private final ApplyLoop applyLoop;
     private final PageDamage damagedPages;
     private final Compactor compactor;
-    private final MarkFile stall;
-    private final Runnable startAgain;
+    private final MarkFile stallFile;
+    private final Runnable restart;
     private final Log log;
-    private boolean isIndexSaved;
+    private boolean isKeyIndexSaved;
     private boolean isStallNoted;
     private boolean isDamageLogged;
     private boolean isRestarting;
 
     /**
-     * Reads and removes the file {@code stall}, if an earlier run has left it. Call this before the
+     * Reads and removes {@code stallFile}, if an earlier run has left it. Call this before the
      * member's loops start.
      *
-     * @param stall the file that records the index at which the member has stalled
-     * @param startAgain restarts the member
+     * @param stallFile the file that records the index at which the member has stalled
+     * @param restart restarts the member
      */
     public DamageMonitor(
             Consensus consensus,
             PageDamage pages,
             Compactor compactor,
-            MarkFile stall,
-            Runnable startAgain,
+            MarkFile stallFile,
+            Runnable restart,
             Log log)
             throws IOException {
         this.member = consensus.member();
-        this.apply = consensus.applyLoop();
+        this.applyLoop = consensus.applyLoop();
         this.damagedPages = pages;
         this.compactor = compactor;
-        this.stall = stall;
-        this.startAgain = startAgain;
+        this.stallFile = stallFile;
+        this.restart = restart;
         this.log = log;
-        if (stall.isSet()) {
-            String index = stall.text();
-            stall.clear();
+        if (stallFile.isSet()) {
+            String index = stallFile.text();
+            stallFile.clear();
             if (index.matches("[0-9]{1,18}")) {
-                // Tell the member that it has acknowledged no entry after this index.
-                member.completeAt(Long.parseLong(index));
+                member.setLastAcknowledgedIndex(Long.parseLong(index));
             }
         }
     }
 
     /** Checks the damage once, and takes each step that has become due. */
     public void turn() {
-        boolean hasDamage = damagedPages.pages() > 0;
-        if (hasDamage && !isIndexSaved) {
-            saveIndex();
+        boolean hasDamage = damagedPages.pageCount() > 0;
+        if (hasDamage && !isKeyIndexSaved) {
+            saveKeyIndex();
         }
-        isIndexSaved = hasDamage;
+        isKeyIndexSaved = hasDamage;
         String damage = member.damage();
-        // "Complete" means that the stalled member still has every acknowledged write.
-        if (!isStallNoted && member.isStalledComplete()) {
+        if (!isStallNoted && member.isStalledButHasAllAckedWrites()) {
             isStallNoted = true;
-            noteStall();
+            writeStallFile();
         }
         if (damage != null && !isDamageLogged) {
             log.error(
@@ -88,16 +86,16 @@ public final class DamageMonitor {
                     "error",
                     damage,
                     "remedy",
-                    WAYS_OUT);
+                    REMEDY);
         }
         isDamageLogged = damage != null;
-        if (apply.isSnapshotWaiting() && !isRestarting) {
+        if (applyLoop.hasSnapshotAfterStall() && !isRestarting) {
             isRestarting = true;
-            startAgain.run();
+            restart.run();
         }
     }
 
-    private void saveIndex() {
+    private void saveKeyIndex() {
         var _ =
                 compactor
                         .saveIndexSoon()
@@ -106,9 +104,9 @@ public final class DamageMonitor {
                                         "saved the index, so the next start will not read the damaged page unless it is among the newest"));
     }
 
-    private void noteStall() {
+    private void writeStallFile() {
         try {
-            stall.set(Long.toString(member.appliedIndex()));
+            stallFile.set(Long.toString(member.appliedIndex()));
             log.info(
                     "no acknowledged write is missing, so reads remain linearizable",
                     "applied-index",

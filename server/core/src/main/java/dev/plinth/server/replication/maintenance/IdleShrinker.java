@@ -7,9 +7,9 @@ import dev.plinth.walio.WriteAheadLog.Load;
 import java.io.IOException;
 
 /**
- * Shrinks a store after a burst of writes, if its log is elastic, which means that its files grow
- * and shrink with the load. This frees the store's buffers, the log entries in memory, and the
- * log's files. It sends nothing to other members. One thread.
+ * Shrinks a store after a burst of writes: frees its buffers, the log entries in memory, and the
+ * log's files. It is for stores with an <em>elastic</em> log, whose files grow and shrink with the
+ * load. It sends nothing to other members. Not thread-safe.
  */
 public final class IdleShrinker {
     private final WriteAheadLog wal;
@@ -29,8 +29,8 @@ public final class IdleShrinker {
      * Shrinks the store unless its log is busy. Call this about twice a minute. The log's files are
      * only released here; a later purge deletes them.
      */
-    public void turn() throws IOException {
-        // Compares the log's size with what it has written since the last turn.
+    public void shrinkUnlessBusy() throws IOException {
+        // review() compares the log's size with what was written since the last call.
         Load load = wal.review();
         if (load == Load.BUSY) {
             return;

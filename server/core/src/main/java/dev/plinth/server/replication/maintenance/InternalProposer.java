@@ -16,7 +16,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Proposes requests that no client has sent, such as the end of an expired lease. Any thread. */
+/**
+ * Proposes requests that no client has sent, such as the end of an expired lease. It also lets the
+ * member's own tasks wait for a read barrier. Any thread.
+ */
 public final class InternalProposer {
     private final LocalMember member;
 
@@ -37,7 +40,7 @@ public final class InternalProposer {
                 request,
                 Caller.NOBODY,
                 /* isPriority= */ false,
-                /* leadersTerm= */ 0,
+                /* requiredLeaderTerm= */ 0,
                 outcome);
     }
 
@@ -45,7 +48,7 @@ public final class InternalProposer {
      * Proposes a request that needs no permissions. The stage completes when the request has been
      * executed, or fails with a {@link RefusedException}.
      */
-    public CompletionStage<Void> executed(int field, MessageLite request) {
+    public CompletionStage<Void> proposeAsync(int field, MessageLite request) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         propose(
                 field,
@@ -61,9 +64,9 @@ public final class InternalProposer {
     }
 
     /**
-     * Proposes an entry that changes nothing, in etcd and in every release of Plinth: it only lists
-     * the alarms. A member that stores it shows that its disk works, which an idle cluster would
-     * not reveal otherwise. Completes when this member has applied the entry.
+     * Proposes a <em>probe</em>: an entry that only lists the alarms, and so changes nothing, in
+     * etcd and in every release of Plinth. By storing it, a member shows that its disk works, which
+     * an idle cluster would not reveal otherwise. Completes when this member has applied the entry.
      */
     public CompletionStage<Void> probe() {
         CompletableFuture<Void> done = new CompletableFuture<>();
@@ -97,7 +100,7 @@ public final class InternalProposer {
      * Waits for a read barrier: the stage completes once this member has applied all that is
      * committed now. Proposes nothing.
      */
-    public CompletionStage<Void> afterBarrier() {
+    public CompletionStage<Void> readBarrier() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         member.readBarrier(
                 BarrierCallback.of(() -> done.complete(null), done::completeExceptionally));
@@ -109,15 +112,15 @@ public final class InternalProposer {
      *
      * @param caller the user to act as, if the request needs permissions
      * @param isPriority whether to accept it even if applying is far behind
-     * @param leadersTerm the term in which this member must still be the leader; 0 if any member
-     *     may propose it
+     * @param requiredLeaderTerm the term in which this member must still be the leader; 0 if any
+     *     member may propose it
      */
     void propose(
             int field,
             MessageLite request,
             Caller caller,
             boolean isPriority,
-            long leadersTerm,
+            long requiredLeaderTerm,
             Consumer<@Nullable RefusedException> outcome) {
         long id = member.nextRequestId();
         RequestHeader header =
@@ -143,8 +146,8 @@ public final class InternalProposer {
                     }
 
                     @Override
-                    public long leadersTerm() {
-                        return leadersTerm;
+                    public long requiredLeaderTerm() {
+                        return requiredLeaderTerm;
                     }
 
                     @Override

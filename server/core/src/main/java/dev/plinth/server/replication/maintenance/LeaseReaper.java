@@ -19,44 +19,46 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
 /**
- * On the leader, proposes revoking expired leases, and checkpoints that save the remaining time of
- * the other leases. Before it proposes, it confirms the leadership, and every proposal is only
- * valid in the term in which the lease was found to be due. Otherwise, a leader that was cut off
- * could end leases that the new leader has renewed, either directly or because its proposals are
- * forwarded after it has become a follower.
+ * On the leader, proposes to revoke expired leases. It also proposes checkpoints, which save the
+ * remaining time of the other leases.
+ *
+ * <p>A leader that was cut off must not end leases that the new leader has renewed, either directly
+ * or through proposals that are forwarded after it has become a follower. So this class confirms
+ * the leadership before it proposes, and each proposal is only valid in the term in which the lease
+ * was found to be due.
  */
 public final class LeaseReaper {
     private static final int REVOKES_IN_FLIGHT_MAX = 16;
 
     private final LocalMember member;
     private final Lessor lessor;
-    private final InternalProposer proposals;
-    private final Supplier<Caller> root;
+    private final InternalProposer proposer;
+    private final Supplier<Caller> rootCaller;
     private final boolean isPriority;
     private final Clock clock;
     private final Log log;
     private final LongAdder expired = new LongAdder();
-    private final AtomicInteger inFlight = new AtomicInteger();
+    private final AtomicInteger revocationsInFlight = new AtomicInteger();
 
     /**
      * Manages the leases of the given lessor.
      *
-     * @param root the user whose permissions allow revoking any lease
+     * @param rootCaller the user whose permissions allow revoking any lease
      * @param isPriority whether to revoke leases even if applying is too far behind for other
      *     requests
      */
     public LeaseReaper(
             LocalMember member,
             Lessor lessor,
-            Supplier<Caller> root,
+            Supplier<Caller> rootCaller,
             boolean isPriority,
             Clock clock,
             Log log) {
-        this.root = root;
+        this.rootCaller = rootCaller;
         this.isPriority = isPriority;
         this.member = member;
         this.lessor = lessor;
-        this.proposals = new InternalProposer(member);
+        this.proposer = new InternalProposer(member);
         this.clock = clock;
         this.log = log;
     }
@@ -70,9 +72,9 @@ public final class LeaseReaper {
      * Proposes the revocations and checkpoints that are due, unless earlier revocations are still
      * in flight.
      */
-    public void turn() {
+    public void processDueLeases() {
         // Only the leader's lessor is primary, which means that it tracks the leases' time.
-        if (!lessor.isPrimary() || inFlight.get() > 0) {
+        if (!lessor.isPrimary() || revocationsInFlight.get() > 0) {
             return;
         }
         LeaseWork work = lessor.round(clock.monotonicNanos());
@@ -121,7 +123,7 @@ public final class LeaseReaper {
                             .setID(checkpoint.id())
                             .setRemainingTTL(checkpoint.remainingTtlSeconds()));
         }
-        proposals.propose(
+        proposer.propose(
                 InternalRaftRequest.LEASE_CHECKPOINT_FIELD_NUMBER,
                 request.build(),
                 Caller.NOBODY,
@@ -150,15 +152,15 @@ public final class LeaseReaper {
             if (i >= leases.size()) {
                 return;
             }
-            inFlight.incrementAndGet();
-            proposals.propose(
+            revocationsInFlight.incrementAndGet();
+            proposer.propose(
                     InternalRaftRequest.LEASE_REVOKE_FIELD_NUMBER,
                     LeaseRevokeRequest.newBuilder().setID(leases.get(i)).build(),
-                    root.get(),
+                    rootCaller.get(),
                     isPriority,
                     term,
                     refusal -> {
-                        inFlight.decrementAndGet();
+                        revocationsInFlight.decrementAndGet();
                         if (refusal == null) {
                             revokeNext();
                         } else {

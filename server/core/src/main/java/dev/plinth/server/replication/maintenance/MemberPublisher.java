@@ -15,40 +15,41 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes this member's name and client URLs to the cluster through the log, and retries until it
- * succeeds. After that, clients are served. In a new cluster, they are served once the cluster has
- * a version, because before that, all their calls would fail. Only one thread calls {@link #turn}.
+ * succeeds. The member serves clients once that is done and the cluster has a version, without
+ * which all their calls would fail. Only one thread calls {@link #tryPublish}, periodically; each
+ * call is a <em>turn</em>.
  */
 public final class MemberPublisher {
     private final LocalMember member;
-    private final InternalProposer proposals;
+    private final InternalProposer proposer;
     private final String name;
     private final List<String> clientUrls;
-    private final long retryNanos;
-    private final Runnable announced;
+    private final long requestTimeoutNanos;
+    private final Runnable onReady;
     private final Log log;
-    private volatile boolean isUnderWay;
+    private volatile boolean isPublishing;
     private volatile boolean isPublished;
-    private boolean isDone;
+    private boolean isReady;
 
     /**
-     * @param retryNanos the request timeout, used only in log lines: {@code member} fails the
-     *     proposal after this time, and the next turn tries again
-     * @param announced runs once, in a turn, when the cluster knows the member and clients can be
+     * @param requestTimeoutNanos the request timeout, used only in log lines: {@code member} fails
+     *     the proposal after this time, and the next turn tries again
+     * @param onReady runs once, in a turn, when the cluster knows the member and clients can be
      *     served
      */
     public MemberPublisher(
             LocalMember member,
             String name,
             List<String> clientUrls,
-            long retryNanos,
-            Runnable announced,
+            long requestTimeoutNanos,
+            Runnable onReady,
             Log log) {
         this.member = member;
-        this.proposals = new InternalProposer(member);
+        this.proposer = new InternalProposer(member);
         this.name = name;
         this.clientUrls = List.copyOf(clientUrls);
-        this.retryNanos = retryNanos;
-        this.announced = announced;
+        this.requestTimeoutNanos = requestTimeoutNanos;
+        this.onReady = onReady;
         this.log = log;
     }
 
@@ -56,42 +57,45 @@ public final class MemberPublisher {
      * Proposes the member's attributes, which are its name and client URLs, unless that is already
      * done or in progress, or there is no leader. Returns true once clients can be served.
      */
-    public boolean turn() {
+    public boolean tryPublish() {
         // A member with a damaged page cannot propose its attributes, but can still serve reads.
         if (isPublished || member.damage() != null) {
             reportWhenServable();
-        } else if (!isUnderWay && member.leaderId() != 0) {
+        } else if (!isPublishing && member.leaderId() != 0) {
             publish();
         }
-        return isDone;
+        return isReady;
     }
 
     private void reportWhenServable() {
-        if (!isDone && member.clusterVersion() != null) {
-            isDone = true;
-            announced.run();
+        if (!isReady && member.clusterVersion() != null) {
+            isReady = true;
+            onReady.run();
         }
     }
 
     private void publish() {
-        isUnderWay = true;
+        isPublishing = true;
         ClusterMemberAttrSetRequest request =
                 ClusterMemberAttrSetRequest.newBuilder()
                         .setMemberID(member.memberId())
                         .setMemberAttributes(
                                 Attributes.newBuilder().setName(name).addAllClientUrls(clientUrls))
                         .build();
-        proposals.propose(
-                InternalRaftRequest.CLUSTER_MEMBER_ATTR_SET_FIELD_NUMBER, request, this::ended);
-        member.readBarrier(new UpToDate());
+        proposer.propose(
+                InternalRaftRequest.CLUSTER_MEMBER_ATTR_SET_FIELD_NUMBER,
+                request,
+                this::onProposalResult);
+        member.readBarrier(new CheckAttributesAfterBarrier());
     }
 
     /**
-     * A member that is behind may receive its own entry as part of a leader's snapshot. It then
-     * never gets a result, and under constant writes, this can happen with every attempt. So it is
-     * also sufficient if the member is up to date and finds the right attributes in the cluster.
+     * Counts the attributes as published if the member list has them after a read barrier. This is
+     * needed because a member that is behind may receive its own entry as part of a leader's
+     * snapshot. Its proposal then gets no result, and under constant writes, that can happen with
+     * every attempt.
      */
-    private final class UpToDate implements BarrierCallback {
+    private final class CheckAttributesAfterBarrier implements BarrierCallback {
         @Override
         public void passed() {
             for (ClusterMember known : member.members()) {
@@ -108,32 +112,32 @@ public final class MemberPublisher {
         public void failed(RefusedException reason) {}
     }
 
-    private void ended(@Nullable RefusedException refusal) {
-        Log own =
+    private void onProposalResult(@Nullable RefusedException refusal) {
+        Log memberLog =
                 log.with(
                         "local-member-id",
                         MemberIds.text(member.memberId()),
                         "local-member-attributes",
                         attributes());
         if (refusal != null) {
-            isUnderWay = false;
+            isPublishing = false;
             if (isPublished) {
                 return;
             }
-            own.warn(
+            memberLog.warn(
                     "failed to publish local member to cluster through raft",
                     "publish-timeout",
-                    GoDuration.format(retryNanos),
+                    GoDuration.format(requestTimeoutNanos),
                     "error",
                     refusal.error().toString());
             return;
         }
-        own.info(
+        memberLog.info(
                 "published local member to cluster through raft",
                 "cluster-id",
                 MemberIds.text(member.clusterId()),
                 "publish-timeout",
-                GoDuration.format(retryNanos));
+                GoDuration.format(requestTimeoutNanos));
         isPublished = true;
     }
 

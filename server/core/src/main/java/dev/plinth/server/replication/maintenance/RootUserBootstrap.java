@@ -21,14 +21,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Implements {@code --root-password-file}: switches authentication on before a member serves its
- * first client, with the requests that an administrator would send. They carry no credentials. So
- * once any member has switched it on, the other members' requests are refused, and a password that
- * was changed later stays as it is.
+ * first client, with the requests that an administrator would send. These requests carry no
+ * credentials, so they are refused once any member has switched authentication on. They therefore
+ * cannot overwrite a password that was changed later.
  */
 public final class RootUserBootstrap {
     private static final String ROOT = "root";
 
-    private final InternalProposer proposals;
+    private final InternalProposer proposer;
     private final AuthStore auth;
     private final Passwords passwords;
     private final @Nullable String password;
@@ -43,7 +43,7 @@ public final class RootUserBootstrap {
             Passwords passwords,
             @Nullable String password,
             Log log) {
-        this.proposals = new InternalProposer(member);
+        this.proposer = new InternalProposer(member);
         this.auth = auth;
         this.passwords = passwords;
         this.password = password;
@@ -56,7 +56,7 @@ public final class RootUserBootstrap {
      *
      * @throws StartException if authentication is still off
      */
-    public void require() throws StartException {
+    public void ensureAuthEnabled() throws StartException {
         if (password == null || auth.isEnabled()) {
             return;
         }
@@ -72,7 +72,7 @@ public final class RootUserBootstrap {
     }
 
     private void switchOn(String hash) throws RefusedException {
-        send(
+        proposeAndWait(
                 InternalRaftRequest.AUTH_USER_ADD_FIELD_NUMBER,
                 AuthUserAddRequest.newBuilder()
                         .setName(ROOT)
@@ -80,19 +80,21 @@ public final class RootUserBootstrap {
                         .setOptions(UserAddOptions.getDefaultInstance())
                         .build());
         // The user may have existed, with another password.
-        send(
+        proposeAndWait(
                 InternalRaftRequest.AUTH_USER_CHANGE_PASSWORD_FIELD_NUMBER,
                 AuthUserChangePasswordRequest.newBuilder()
                         .setName(ROOT)
                         .setHashedPassword(hash)
                         .build());
-        send(
+        proposeAndWait(
                 InternalRaftRequest.AUTH_ROLE_ADD_FIELD_NUMBER,
                 AuthRoleAddRequest.newBuilder().setName(ROOT).build());
-        send(
+        proposeAndWait(
                 InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER,
                 AuthUserGrantRoleRequest.newBuilder().setUser(ROOT).setRole(ROOT).build());
-        send(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER, AuthEnableRequest.getDefaultInstance());
+        proposeAndWait(
+                InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER,
+                AuthEnableRequest.getDefaultInstance());
     }
 
     /**
@@ -100,10 +102,9 @@ public final class RootUserBootstrap {
      * wait needs no limit, because every proposal ends, at the latest with a timeout or when the
      * member stops.
      */
-    private void send(int field, MessageLite request) throws RefusedException {
+    private void proposeAndWait(int field, MessageLite request) throws RefusedException {
         CompletableFuture<Optional<RefusedException>> outcome = new CompletableFuture<>();
-        proposals.propose(
-                field, request, refusal -> outcome.complete(Optional.ofNullable(refusal)));
+        proposer.propose(field, request, refusal -> outcome.complete(Optional.ofNullable(refusal)));
         RefusedException refusal = outcome.join().orElse(null);
         if (refusal != null
                 && refusal.error() != EtcdError.USER_EXISTS

@@ -4,8 +4,8 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.function.Consumer;
 
 /**
- * Receives the result of waiting for something. One of the methods is called exactly once, on a
- * thread that must not be blocked.
+ * Receives the result of a wait, such as that at the barrier before a linearizable read. One of the
+ * methods is called exactly once, on a thread that must not be blocked.
  */
 public interface BarrierCallback {
     /** The awaited event has happened. */

@@ -7,7 +7,8 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Changes the membership and the leader. Any thread; nothing blocks. A returned stage only ever
- * fails with a {@link RefusedException}. A successful change returns the members after it.
+ * fails with a {@link RefusedException}. A successful change of the membership returns the new list
+ * of members.
  */
 public interface ClusterCalls {
     /**
@@ -15,7 +16,7 @@ public interface ClusterCalls {
      *
      * @param members all members, including the new one
      */
-    record Added(ClusterMember member, List<ClusterMember> members) {}
+    record AddResult(ClusterMember member, List<ClusterMember> members) {}
 
     /**
      * Adds a member. Its id is derived from the URLs and the time of day.
@@ -23,10 +24,10 @@ public interface ClusterCalls {
      * @param peerUrls its URLs for other members; valid and not empty
      * @param isLearner whether it starts without a vote
      */
-    CompletionStage<Added> add(List<String> peerUrls, boolean isLearner);
+    CompletionStage<AddResult> add(List<String> peerUrls, boolean isLearner);
 
     /** Adds a learner with an id that the caller has chosen. */
-    CompletionStage<Added> addLearner(long id, List<String> peerUrls);
+    CompletionStage<AddResult> addLearner(long id, List<String> peerUrls);
 
     /** Removes a member permanently. */
     CompletionStage<List<ClusterMember>> remove(long id);
@@ -45,7 +46,7 @@ public interface ClusterCalls {
     /** Like {@link #promote}, but fails with NOT_LEADER if this member is not the leader. */
     CompletionStage<List<ClusterMember>> promoteAsLeader(long id);
 
-    /** Promotes this member, which must have made sure that it has caught up. */
+    /** Promotes this member. The caller must first make sure that it has caught up. */
     CompletionStage<List<ClusterMember>> promoteSelf();
 
     /**

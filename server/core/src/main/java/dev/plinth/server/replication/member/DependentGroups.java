@@ -10,10 +10,10 @@ import java.util.function.Supplier;
 
 /**
  * The raft groups of keyspaces, which run on the cluster's members. They can refuse a change of the
- * membership that would cost one of them its quorum. Any thread; nothing blocks. A check
- * <em>passes</em> if its stage completes normally. Otherwise, the stage fails with a {@link
- * RefusedException} that names the groups in the way. The defaults are for a cluster without
- * keyspaces, and refuse nothing.
+ * membership that would cost one of them its quorum. A member that is removed leaves these groups
+ * first ({@link #remove}). Any thread; nothing blocks. A check <em>passes</em> if its stage
+ * completes normally. Otherwise, the stage fails with a {@link RefusedException} that names the
+ * groups in the way. The defaults are for a cluster without keyspaces, and refuse nothing.
  */
 public interface DependentGroups {
     DependentGroups NONE = new DependentGroups() {};
@@ -41,11 +41,12 @@ public interface DependentGroups {
     /**
      * Takes a member out of all groups, and then out of the cluster.
      *
-     * @param fromCluster removes the member from the cluster, and returns the remaining members
+     * @param removeFromCluster removes the member from the cluster, and returns the remaining
+     *     members
      */
     default CompletionStage<List<ClusterMember>> remove(
-            long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
-        return fromCluster.get();
+            long id, Supplier<CompletionStage<List<ClusterMember>>> removeFromCluster) {
+        return removeFromCluster.get();
     }
 
     /** Whether a member's removal has begun. It may continue after its caller has given up. */

@@ -8,8 +8,9 @@ import java.util.function.Function;
 /**
  * Requests about leases that only the leader can serve, because only it tracks their time. One
  * implementation uses this member's own leases while it is the leader, another one asks the leader
- * over the network. Any thread; nothing blocks. A stage only ever fails with a {@link
- * RefusedException}, unless its caller cancels it. That drops a request that still waits.
+ * over the network. Any thread; nothing blocks. A returned stage only ever fails with a {@link
+ * RefusedException}, unless the caller cancels it. Cancelling drops the request if it is still
+ * waiting.
  */
 public interface LeaseCalls {
     /** Renews a lease. Returns its new lifetime in seconds. Fails with LEASE_NOT_FOUND. */

@@ -33,7 +33,9 @@ public interface LocalMember {
     /** Whether this member has no vote. */
     boolean isLearner();
 
-    /** Why this member takes no writes, if a damaged page is in their way; otherwise null. */
+    /**
+     * Describes the damaged page that keeps this member from taking writes; null if there is none.
+     */
     default @Nullable String damage() {
         return null;
     }
@@ -44,9 +46,10 @@ public interface LocalMember {
     }
 
     /**
-     * Whether clients that can choose should still use another member: this one is cold, and a warm
-     * voter is connected. Once this has returned false while there was a leader, it stays false. So
-     * members that start together do not lose their clients to the first that becomes warm.
+     * Whether clients that can choose should still use another member, because this one is warming
+     * up and a voter that has warmed up is connected. Once this has returned false while there was
+     * a leader, it stays false. So members that start together do not lose their clients to the
+     * first that becomes warm.
      */
     default boolean defersToWarmVoter() {
         return false;
@@ -76,7 +79,7 @@ public interface LocalMember {
 
     /** Whether the member announces this version. Too slow for the path of every call. */
     default boolean runsAs(CompatVersion version) {
-        return serverVersion().startsWith(version.minor() + ".");
+        return serverVersion().startsWith(version.majorMinor() + ".");
     }
 
     /**
@@ -130,8 +133,8 @@ public interface LocalMember {
     void awaitApplied(long index, long timeoutNanos, BarrierCallback barrier);
 
     /**
-     * Passes if this member is the leader, and a majority confirms that it had no successor half an
-     * election timeout ago. Fails otherwise.
+     * Passes if this member is the leader, and a majority confirms that no newer leader existed
+     * half an election timeout ago. Fails otherwise.
      */
     void ensureLeadership(BarrierCallback barrier);
 }

@@ -28,7 +28,7 @@ public interface Proposal {
      * Whether there is memory for a response of this size. The apply loop asks while it builds a
      * large response, so this must not wait.
      */
-    default boolean mayReturn(long bytes) {
+    default boolean hasMemoryForResponse(long bytes) {
         return true;
     }
 
@@ -62,19 +62,19 @@ public interface Proposal {
     }
 
     /**
-     * Whether to propose the entry again if a change of the leader has lost it. That is right for a
-     * client's write. What a member decides by itself may be out of date under the next leader.
+     * Whether to propose the entry again if it was lost in a change of the leader. That is right
+     * for a client's write. It is wrong for a member's own decision, which may be out of date under
+     * the next leader.
      */
     default boolean isRepeatable() {
         return false;
     }
 
     /**
-     * The term in which this member must be the leader for the entry to be proposed. Otherwise, it
-     * fails with {@link EtcdError#NOT_LEADER} and is not forwarded. 0 if any member may propose the
-     * entry.
+     * If not 0, the entry is proposed only while this member is the leader in this term. Otherwise
+     * it fails with {@link EtcdError#NOT_LEADER}, and is not forwarded.
      */
-    default long leadersTerm() {
+    default long requiredLeaderTerm() {
         return 0;
     }
 }

@@ -32,14 +32,14 @@ public final class MessageQueue {
     /** The size that is counted for each message in addition to its entries. */
     private static final int OVERHEAD_BYTES = 128;
 
-    private record Proposed(Message message, long addedNanos) {}
+    private record QueuedProposal(Message message, long addedNanos) {}
 
     /**
      * The messages that are neither proposals nor appends. They are sent first, then the proposals.
      */
     private final ArrayDeque<Message> urgent = new ArrayDeque<>();
 
-    private final ArrayDeque<Proposed> proposals = new ArrayDeque<>();
+    private final ArrayDeque<QueuedProposal> proposals = new ArrayDeque<>();
     private final ArrayDeque<Message> appends = new ArrayDeque<>();
     private final Clock clock;
 
@@ -57,11 +57,11 @@ public final class MessageQueue {
     public boolean offer(Message message) {
         if (message.type() == MessageType.PROP) {
             long nowNanos = clock.monotonicNanos();
-            dropLate(nowNanos);
-            proposals.add(new Proposed(message, nowNanos));
+            dropExpiredProposals(nowNanos);
+            proposals.add(new QueuedProposal(message, nowNanos));
             return true;
         }
-        long size = size(message);
+        long size = bytesOf(message);
         if (urgent.size() + appends.size() >= MESSAGES_MAX
                 || (bytes + size > BYTES_MAX && bytes > 0)) {
             return false;
@@ -74,21 +74,21 @@ public final class MessageQueue {
     /** Removes and returns the next message; null if there is none. */
     public @Nullable Message poll() {
         if (urgent.isEmpty() && !proposals.isEmpty()) {
-            dropLate(clock.monotonicNanos());
-            Proposed proposed = proposals.poll();
+            dropExpiredProposals(clock.monotonicNanos());
+            QueuedProposal proposed = proposals.poll();
             if (proposed != null) {
                 return proposed.message();
             }
         }
         Message message = urgent.isEmpty() ? appends.poll() : urgent.poll();
         if (message != null) {
-            bytes -= size(message);
+            bytes -= bytesOf(message);
         }
         return message;
     }
 
-    private void dropLate(long nowNanos) {
-        Proposed oldest = proposals.peek();
+    private void dropExpiredProposals(long nowNanos) {
+        QueuedProposal oldest = proposals.peek();
         while (oldest != null
                 && nowNanos - oldest.addedNanos() >= MessageReceiver.PROPOSAL_WAIT_NANOS_MAX) {
             proposals.remove();
@@ -111,7 +111,7 @@ public final class MessageQueue {
         bytes = 0;
     }
 
-    static long size(Message message) {
+    static long bytesOf(Message message) {
         long size = OVERHEAD_BYTES;
         List<Entry> entries = message.entries();
         for (int i = 0; i < entries.size(); i++) {

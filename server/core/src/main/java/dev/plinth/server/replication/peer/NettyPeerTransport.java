@@ -28,26 +28,27 @@ import org.jspecify.annotations.Nullable;
  * Exchanges messages with other members, using etcd's peer protocol.
  *
  * <p><em>Peers</em> are the members of the cluster. A <em>remote</em> is a sender that this member
- * does not know as a member yet. Each message to a remote is sent as an HTTP request of its own. So
- * a member that is behind can follow a leader that it does not know yet.
+ * does not know as a member yet. Remotes let a member that is behind follow a leader that it does
+ * not know yet. Each message to a remote is sent as an HTTP request of its own, through a {@link
+ * Pipeline}.
  */
 public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     /** The number of remotes is limited, because unknown senders can claim any id. */
     private static final int REMOTES_MAX = 64;
 
     /**
-     * How long to keep sending queued messages to a removed member. One of them tells it that its
-     * removal is committed.
+     * How long to keep sending queued messages to a removed member. The member learns from one of
+     * these messages that its removal is committed.
      */
-    private static final long LEAVING_NANOS = 1_000_000_000L;
+    private static final long REMOVED_PEER_GRACE_NANOS = 1_000_000_000L;
 
     private final PeerContext peerContext;
 
-    private final MessageFilter gate;
+    private final MessageFilter filter;
     private final Map<Long, Peer> peers = new ConcurrentHashMap<>();
 
     /** Removed peers that still get their queued messages. */
-    private final Set<Peer> leaving = ConcurrentHashMap.newKeySet();
+    private final Set<Peer> removedPeers = ConcurrentHashMap.newKeySet();
 
     private final Map<Long, Pipeline> remotes = new ConcurrentHashMap<>();
 
@@ -70,7 +71,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             PeerIdentity self,
             PeerDialer dialer,
             MessageReceiver receiver,
-            SnapshotTransfers snapshots,
+            SnapshotTransferSettings snapshots,
             NetworkMetrics metrics,
             Clock clock,
             Log log) {
@@ -85,7 +86,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                         clock,
                         log);
 
-        this.gate = new MessageFilter(self.memberId(), log);
+        this.filter = new MessageFilter(self.memberId(), log);
     }
 
     public PeerContext peerContext() {
@@ -94,23 +95,24 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
 
     @Override
     public Set<Long> removedIds() {
-        return gate.removed();
+        return filter.removed();
     }
 
     @Override
     public void refuseOlderMembersWhile(BooleanSupplier condition) {
-        gate.refuseOlderMembersWhile(condition);
+        filter.refuseOlderMembersWhile(condition);
     }
 
     /**
      * Lets the other members know whether this process has finished its warm-up. Call this before
      * any peer is added.
      */
-    public void announce(WarmUpState processState) {
+    public void announceWarmUp(WarmUpState processState) {
         warmUpState = processState;
         processState.whenWarm(() -> peers.values().forEach(Peer::sendWarmUpState));
     }
 
+    /** Whether a member's process is still warming up. */
     @Override
     public boolean isCold(long memberId) {
         if (memberId == peerContext.self().memberId()) {
@@ -121,8 +123,8 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     /** The filter that decides whose messages raft may see. */
-    public MessageFilter gate() {
-        return gate;
+    public MessageFilter filter() {
+        return filter;
     }
 
     @Override
@@ -140,9 +142,9 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                 continue;
             }
             Pipeline remote = remotes.get(to);
-            boolean isTaken =
+            boolean isAccepted =
                     remote != null && message.type() != MessageType.SNAP && remote.offer(message);
-            if (!isTaken) {
+            if (!isAccepted) {
                 peerContext
                         .log()
                         .debug(
@@ -152,7 +154,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                                 "unknown-target-peer-id",
                                 MemberIds.text(to));
                 if (message.type() == MessageType.SNAP) {
-                    // raft sends nothing else to this member until it knows the result of the
+                    // raft sends nothing else to the recipient until it knows the result of the
                     // snapshot.
                     peerContext.receiver().snapshotSent(to, /* isDelivered= */ false);
                 }
@@ -165,7 +167,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         if (isClosed) {
             return;
         }
-        gate.setRemoved(Set.copyOf(view.removed()));
+        filter.setRemoved(Set.copyOf(view.removedIds()));
         updateKnownPeersMetric(view);
         for (ClusterMember member : view.members().values()) {
             if (member.id() == peerContext.self().memberId() || member.peerUrls().isEmpty()) {
@@ -173,12 +175,12 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             }
             Peer known = peers.get(member.id());
             if (known == null) {
-                add(member);
+                addPeer(member);
             } else {
-                known.update(member.peerUrls());
+                known.updateUrls(member.peerUrls());
             }
         }
-        for (long id : view.removed()) {
+        for (long id : view.removedIds()) {
             Peer gone = peers.remove(id);
             if (gone != null) {
                 refreshPeerArray();
@@ -190,11 +192,11 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                                 MemberIds.text(peerContext.self().memberId()),
                                 "removed-remote-peer-id",
                                 MemberIds.text(id));
-                leaving.add(gone);
-                gone.after(LEAVING_NANOS, () -> stopLeaving(gone));
+                removedPeers.add(gone);
+                gone.schedule(REMOVED_PEER_GRACE_NANOS, () -> stopRemovedPeer(gone));
             }
         }
-        if (view.removed().contains(peerContext.self().memberId())) {
+        if (view.removedIds().contains(peerContext.self().memberId())) {
             stopAll();
         }
     }
@@ -211,7 +213,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         for (long id : knownMembers) {
             peerContext
                     .metrics()
-                    .known
+                    .knownPeers
                     .with(self, MemberIds.text(id))
                     .set(view.members().containsKey(id) ? 1 : 0);
         }
@@ -224,7 +226,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                 // As in etcd, each member is also added as a remote, which is only used once its
                 // peer has been removed.
                 addRemote(member.id(), member.peerUrls());
-                add(member);
+                addPeer(member);
             }
         }
     }
@@ -233,8 +235,8 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         peerArray = peers.values().toArray(Peer[]::new);
     }
 
-    private void add(ClusterMember member) {
-        Peer peer = new Peer(member.id(), member.peerUrls(), peerContext, gate, warmUpState);
+    private void addPeer(ClusterMember member) {
+        Peer peer = new Peer(member.id(), member.peerUrls(), peerContext, filter, warmUpState);
         peers.put(member.id(), peer);
         refreshPeerArray();
         peer.start();
@@ -258,7 +260,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                 || peers.containsKey(id)
                 || remotes.containsKey(id)
                 || remotes.size() >= REMOTES_MAX
-                || gate.isRemoved(id)) {
+                || filter.isRemoved(id)) {
             return;
         }
         PeerMetrics metrics =
@@ -277,13 +279,15 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     /** Returns the metrics for messages from this sender. */
-    public ReceiveMetrics received(long senderId) {
+    public ReceiveMetrics receiveMetricsOf(long senderId) {
         Peer peer = peers.get(senderId);
         if (peer != null) {
-            return peer.metrics().receive();
+            return peer.metrics().receiveMetrics();
         }
         Pipeline remote = remotes.get(senderId);
-        return remote == null ? peerContext.metrics().strangers() : remote.metrics().receive();
+        return remote == null
+                ? peerContext.metrics().unknownSenders()
+                : remote.metrics().receiveMetrics();
     }
 
     /**
@@ -308,8 +312,8 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         return peer == null ? OptionalLong.empty() : peer.activeSinceNanos();
     }
 
-    private void stopLeaving(Peer peer) {
-        if (leaving.remove(peer)) {
+    private void stopRemovedPeer(Peer peer) {
+        if (removedPeers.remove(peer)) {
             peer.stop();
         }
     }
@@ -318,7 +322,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         peers.values().forEach(Peer::stop);
         peers.clear();
         refreshPeerArray();
-        leaving.forEach(this::stopLeaving);
+        removedPeers.forEach(this::stopRemovedPeer);
         remotes.values().forEach(Pipeline::stop);
         remotes.clear();
     }

@@ -19,17 +19,17 @@ public final class NetworkMetrics {
     private static final String TO = "To";
     private static final String FROM = "From";
 
-    final Labeled<Gauge> known;
-    final Labeled<Gauge> active;
+    final Labeled<Gauge> knownPeers;
+    final Labeled<Gauge> activePeers;
     final Labeled<Counter> disconnected;
     final Labeled<Counter> sentBytes;
     final Labeled<Counter> receivedBytes;
-    final Labeled<Counter> sentFailures;
-    final Labeled<Counter> receivedFailures;
+    final Labeled<Counter> sendFailures;
+    final Labeled<Counter> receiveFailures;
     final Labeled<Counter> snapshotsSent;
-    final Labeled<Counter> snapshotFailures;
-    final Labeled<Gauge> snapshotsUnderWay;
-    final Labeled<Histogram> snapshotSeconds;
+    final Labeled<Counter> snapshotSendFailures;
+    final Labeled<Gauge> snapshotSendsUnderWay;
+    final Labeled<Histogram> snapshotSendSeconds;
     final Labeled<Counter> snapshotsReceived;
     final Labeled<Counter> snapshotReceiveFailures;
     final Labeled<Gauge> snapshotReceivesUnderWay;
@@ -39,19 +39,19 @@ public final class NetworkMetrics {
     /** How many seconds the clock of each member is ahead of this one's. */
     final Map<String, Double> clockOffsets = new ConcurrentSkipListMap<>();
 
-    private final ReceiveMetrics strangers;
+    private final ReceiveMetrics unknownSenders;
 
     /**
      * @param metrics the registry to which the metrics are added
      */
     public NetworkMetrics(Metrics metrics) {
-        known =
+        knownPeers =
                 metrics.gauges(
                         "etcd_network_known_peers",
                         "The current number of known peers.",
                         "Local",
                         "Remote");
-        active =
+        activePeers =
                 metrics.gauges(
                         "etcd_network_active_peers",
                         "The current number of active peer connections.",
@@ -73,12 +73,12 @@ public final class NetworkMetrics {
                         "etcd_network_peer_received_bytes_total",
                         "The total number of bytes received from peers.",
                         FROM);
-        receivedFailures =
+        receiveFailures =
                 metrics.counters(
                         "etcd_network_peer_received_failures_total",
                         "The total number of receive failures from peers.",
                         FROM);
-        sentFailures =
+        sendFailures =
                 metrics.counters(
                         "etcd_network_peer_sent_failures_total",
                         "The total number of send failures from peers.",
@@ -88,17 +88,17 @@ public final class NetworkMetrics {
                         "etcd_network_snapshot_send_success",
                         "Total number of successful snapshot sends",
                         TO);
-        snapshotFailures =
+        snapshotSendFailures =
                 metrics.counters(
                         "etcd_network_snapshot_send_failures",
                         "Total number of snapshot send failures",
                         TO);
-        snapshotsUnderWay =
+        snapshotSendsUnderWay =
                 metrics.gauges(
                         "etcd_network_snapshot_send_inflights_total",
                         "Total number of inflight snapshot sends",
                         TO);
-        snapshotSeconds =
+        snapshotSendSeconds =
                 metrics.histograms(
                         "etcd_network_snapshot_send_total_duration_seconds",
                         "Total latency distributions of v3 snapshot sends",
@@ -136,14 +136,14 @@ public final class NetworkMetrics {
                 "How far the clock of another member is ahead of this one's; negative if it is behind.",
                 TO,
                 () -> clockOffsets);
-        strangers = new ReceiveMetrics(this, MemberIds.text(0));
+        unknownSenders = new ReceiveMetrics(this, MemberIds.text(0));
     }
 
     /**
      * Metrics for all senders that are not members. They share one label, because unknown senders
      * must not be able to create labels.
      */
-    public ReceiveMetrics strangers() {
-        return strangers;
+    public ReceiveMetrics unknownSenders() {
+        return unknownSenders;
     }
 }

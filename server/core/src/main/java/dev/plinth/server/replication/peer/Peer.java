@@ -12,8 +12,9 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The connections to another member: two streams in each direction, single requests as a fallback,
- * a sender of snapshots, and a prober that checks the member's health and clock.
+ * The connections to another member: two streams in each direction, single HTTP requests as a
+ * fallback (the {@link Pipeline}), a sender of snapshots, and a prober that checks the member's
+ * health and clock.
  *
  * <p>Appends use the append stream. If it is down, they use the message stream, and if that is down
  * too, single requests. All other messages use the message stream or single requests. A snapshot
@@ -24,7 +25,7 @@ public final class Peer {
     private final PeerContext peerContext;
     private final UrlPicker urls;
     private final PeerStatus status;
-    private final MessageFilter gate;
+    private final MessageFilter filter;
     private final PeerMetrics metrics;
     private final StreamWriter messageWriter;
     private final StreamWriter appendWriter;
@@ -44,11 +45,11 @@ public final class Peer {
             long memberId,
             List<String> peerUrls,
             PeerContext peerContext,
-            MessageFilter gate,
+            MessageFilter filter,
             WarmUpState warmUpState) {
         this.memberId = memberId;
         this.peerContext = peerContext;
-        this.gate = gate;
+        this.filter = filter;
         this.urlTexts = peerUrls;
         urls = new UrlPicker(peerUrls);
         metrics = new PeerMetrics(peerContext.metrics(), peerContext.self().memberId(), memberId);
@@ -80,19 +81,27 @@ public final class Peer {
 
     private StreamReader reader(StreamKind kind) {
         return new StreamReader(
-                memberId, kind, urls, status, peerContext, metrics, gate, loop, this::refused);
+                memberId,
+                kind,
+                urls,
+                status,
+                peerContext,
+                metrics,
+                filter,
+                loop,
+                this::onConnectionRefused);
     }
 
     /**
      * Handles a refused connection, which means that no one listens at the member's address. If
      * there is no open stream either, the member's process has ended.
      */
-    private void refused() {
+    private void onConnectionRefused() {
         if (!messageWriter.isOpen()
                 && !appendWriter.isOpen()
                 && !messageReader.isOpen()
                 && !appendReader.isOpen()) {
-            peerContext.receiver().ended(memberId);
+            peerContext.receiver().processEnded(memberId);
         }
     }
 
@@ -112,28 +121,28 @@ public final class Peer {
      * lost.
      */
     void send(Message message) {
-        // An "older" member runs etcd or Plinth up to 0.4.0.
-        if (status.isOlder() && gate.refusesOlderMembers()) {
-            lost(message);
+        // Members that run etcd or Plinth up to 0.4.0 may have to be kept out.
+        if (status.runsOlderRelease() && filter.refusesOlderMembers()) {
+            reportLost(message);
             return;
         }
-        boolean isTaken =
+        boolean isAccepted =
                 switch (message.type()) {
-                    case SNAP -> isReached() && snapshots.offer(message);
+                    case SNAP -> isResponding() && snapshots.offer(message);
                     case APP -> appendWriter.offer(message) || sendWithoutAppendStream(message);
                     default -> sendWithoutAppendStream(message);
                 };
-        if (!isTaken) {
-            lost(message);
+        if (!isAccepted) {
+            reportLost(message);
         }
     }
 
     /**
-     * Whether the member itself responds at its address, and not only something on the way, such as
-     * a proxy. A member that has just joined may not know this one yet. It reads no stream, but
-     * responds to requests.
+     * Whether the member itself responds at its address, and not just a proxy in front of it.
+     * Successful requests count as well as an open stream, because a member that has just joined
+     * may not know this one yet, and then opens no stream.
      */
-    private boolean isReached() {
+    private boolean isResponding() {
         return messageWriter.isOpen() || status.activeSinceNanos().isPresent();
     }
 
@@ -149,7 +158,7 @@ public final class Peer {
         return messageWriter.isOpen() ? messageWriter.offer(message) : pipeline.offer(message);
     }
 
-    private void lost(Message message) {
+    private void reportLost(Message message) {
         metrics.sendFailed();
         peerContext
                 .log()
@@ -169,13 +178,13 @@ public final class Peer {
     void attach(StreamKind kind, Channel channel) {
         (kind == StreamKind.MESSAGE ? messageWriter : appendWriter).attach(channel);
         if (kind == StreamKind.MESSAGE) {
-            snapshots.receiverReturned();
+            snapshots.receiverReconnected();
             peerContext.receiver().connected(memberId);
         }
     }
 
     /** Replaces the member's peer URLs, if they have changed. */
-    void update(List<String> newUrls) {
+    void updateUrls(List<String> newUrls) {
         if (!newUrls.equals(urlTexts)) {
             urlTexts = newUrls;
             urls.update(newUrls);
@@ -211,7 +220,7 @@ public final class Peer {
     }
 
     /** Runs an action after a delay, on the event loop of these connections. */
-    void after(long nanos, Runnable action) {
+    void schedule(long nanos, Runnable action) {
         var _ = loop.schedule(action, nanos, TimeUnit.NANOSECONDS);
     }
 

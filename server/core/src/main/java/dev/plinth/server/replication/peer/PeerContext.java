@@ -21,7 +21,7 @@ public record PeerContext(
         PeerDialer dialer,
         PeerHttp http,
         MessageReceiver receiver,
-        SnapshotTransfers snapshots,
+        SnapshotTransferSettings snapshots,
         NetworkMetrics metrics,
         Clock clock,
         Log log) {}

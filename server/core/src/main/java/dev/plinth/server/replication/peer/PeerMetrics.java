@@ -10,9 +10,9 @@ import java.util.Map;
 /** Metrics about the traffic with one other member. Any thread; updates cost one addition. */
 final class PeerMetrics {
     private final Gauge active;
-    private final Counter disconnected;
+    private final Counter disconnections;
     private final Counter sentBytes;
-    private final ReceiveMetrics receive;
+    private final ReceiveMetrics receiveMetrics;
     private final Counter sentFailures;
     private final Counter snapshotsSent;
     private final Counter snapshotFailures;
@@ -20,30 +20,30 @@ final class PeerMetrics {
     private final Histogram snapshotSeconds;
     private final Histogram roundTripSeconds;
     private final Map<String, Double> clockOffsets;
-    private final String remote;
+    private final String remoteLabel;
 
     PeerMetrics(NetworkMetrics metrics, long localId, long memberId) {
-        String local = MemberIds.text(localId);
-        remote = MemberIds.text(memberId);
+        String localLabel = MemberIds.text(localId);
+        remoteLabel = MemberIds.text(memberId);
         clockOffsets = metrics.clockOffsets;
-        active = metrics.active.with(local, remote);
-        disconnected = metrics.disconnected.with(local, remote);
-        sentBytes = metrics.sentBytes.with(remote);
-        receive = new ReceiveMetrics(metrics, remote);
-        sentFailures = metrics.sentFailures.with(remote);
-        snapshotsSent = metrics.snapshotsSent.with(remote);
-        snapshotFailures = metrics.snapshotFailures.with(remote);
-        snapshotsUnderWay = metrics.snapshotsUnderWay.with(remote);
-        snapshotSeconds = metrics.snapshotSeconds.with(remote);
-        roundTripSeconds = metrics.roundTripSeconds.with(remote);
+        active = metrics.activePeers.with(localLabel, remoteLabel);
+        disconnections = metrics.disconnected.with(localLabel, remoteLabel);
+        sentBytes = metrics.sentBytes.with(remoteLabel);
+        receiveMetrics = new ReceiveMetrics(metrics, remoteLabel);
+        sentFailures = metrics.sendFailures.with(remoteLabel);
+        snapshotsSent = metrics.snapshotsSent.with(remoteLabel);
+        snapshotFailures = metrics.snapshotSendFailures.with(remoteLabel);
+        snapshotsUnderWay = metrics.snapshotSendsUnderWay.with(remoteLabel);
+        snapshotSeconds = metrics.snapshotSendSeconds.with(remoteLabel);
+        roundTripSeconds = metrics.roundTripSeconds.with(remoteLabel);
     }
 
     void sent(long bytes) {
         sentBytes.add(bytes);
     }
 
-    ReceiveMetrics receive() {
-        return receive;
+    ReceiveMetrics receiveMetrics() {
+        return receiveMetrics;
     }
 
     void sendFailed() {
@@ -56,12 +56,12 @@ final class PeerMetrics {
 
     void disconnected() {
         active.set(0);
-        disconnected.increment();
+        disconnections.increment();
     }
 
     /** Call this when the other member was removed, or when this one stops. */
-    void forgotten() {
-        clockOffsets.remove(remote);
+    void peerStopped() {
+        clockOffsets.remove(remoteLabel);
         active.set(0);
     }
 
@@ -82,8 +82,8 @@ final class PeerMetrics {
     /**
      * Records how far the other member's clock is ahead of this one's; negative if it is behind.
      */
-    void clockIsAhead(Duration ahead) {
-        clockOffsets.put(remote, ahead.toMillis() / 1000.0);
+    void setClockOffset(Duration ahead) {
+        clockOffsets.put(remoteLabel, ahead.toMillis() / 1000.0);
     }
 
     void roundTrip(long nanos) {

@@ -14,9 +14,9 @@ final class PeerStatus {
     private final Clock clock;
     private final Log log;
     private boolean isActive;
-    private long sinceNanos;
+    private long activeSinceNanos;
     private boolean isRefusalLogged;
-    private volatile boolean isOlder;
+    private volatile boolean runsOlderRelease;
     private volatile boolean isCold;
 
     PeerStatus(long memberId, PeerMetrics metrics, Clock clock, Log log) {
@@ -29,7 +29,7 @@ final class PeerStatus {
     synchronized void activate() {
         if (!isActive) {
             isActive = true;
-            sinceNanos = clock.monotonicNanos();
+            activeSinceNanos = clock.monotonicNanos();
             metrics.connected();
             log.info("peer became active");
         }
@@ -52,12 +52,12 @@ final class PeerStatus {
     }
 
     /** Whether the member ran etcd or Plinth up to 0.4.0 when it last opened a stream. */
-    boolean isOlder() {
-        return isOlder;
+    boolean runsOlderRelease() {
+        return runsOlderRelease;
     }
 
-    synchronized void setOlder(boolean older) {
-        isOlder = older;
+    synchronized void setRunsOlderRelease(boolean older) {
+        runsOlderRelease = older;
         // After an upgrade of the member, a later refusal is logged again.
         isRefusalLogged &= older;
     }
@@ -71,8 +71,8 @@ final class PeerStatus {
         isCold = cold;
     }
 
-    /** Records that the member is kept out because it is older. */
-    synchronized void refuse() {
+    /** Records that the member is kept out because it runs an older release. */
+    synchronized void recordRefusal() {
         deactivate("read a stream", "the member is refused");
         if (!isRefusalLogged) {
             isRefusalLogged = true;
@@ -88,11 +88,11 @@ final class PeerStatus {
     /** Forgets the member, because it is no longer a peer. */
     synchronized void forget() {
         isActive = false;
-        metrics.forgotten();
+        metrics.peerStopped();
     }
 
     /** Since when the member has been reachable, as monotonic time; empty if it is not. */
     synchronized OptionalLong activeSinceNanos() {
-        return isActive ? OptionalLong.of(sinceNanos) : OptionalLong.empty();
+        return isActive ? OptionalLong.of(activeSinceNanos) : OptionalLong.empty();
     }
 }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * waiting. Any thread.
  */
 final class Pipeline {
-    private static final int UNDER_WAY_MAX = 4;
+    private static final int IN_FLIGHT_MAX = 4;
     private static final int WAITING_MAX = 64;
     private static final long TIMEOUT_NANOS = 10_000_000_000L;
     private static final int RESPONSE_BYTES_MAX = 64 << 10;
@@ -30,7 +30,7 @@ final class Pipeline {
 
     // Guarded by this.
     private final MessageQueue waiting;
-    private int underWay;
+    private int inFlight;
     private boolean isStopped;
 
     Pipeline(
@@ -73,11 +73,11 @@ final class Pipeline {
     private void postNext() {
         Message message;
         synchronized (this) {
-            message = underWay < UNDER_WAY_MAX ? waiting.poll() : null;
+            message = inFlight < IN_FLIGHT_MAX ? waiting.poll() : null;
             if (message == null) {
                 return;
             }
-            underWay++;
+            inFlight++;
         }
         post(message);
     }
@@ -85,7 +85,7 @@ final class Pipeline {
     private void post(Message message) {
         PeerUrl url = urls.pick();
         // The form selects which etcd release's encoding to produce.
-        byte[] body = message.toBytes(peerContext.self().form());
+        byte[] body = message.toBytes(peerContext.self().wireForm());
         var _ =
                 peerContext
                         .http()
@@ -96,21 +96,20 @@ final class Pipeline {
                                 headers -> {
                                     headers.set(
                                             HttpHeaderNames.CONTENT_TYPE, "application/protobuf");
-                                    // Adds the headers that identify this member and its cluster.
-                                    PeerHeaders.introduce(headers, peerContext.self());
+                                    PeerHeaders.addIdentity(headers, peerContext.self());
                                 },
                                 TIMEOUT_NANOS,
                                 RESPONSE_BYTES_MAX)
                         .whenComplete((response, failure) -> {
                             synchronized (this) {
-                                underWay--;
+                                inFlight--;
                             }
-                            ended(url, body.length, response, failure);
+                            onPostDone(url, body.length, response, failure);
                             postNext();
                         });
     }
 
-    private void ended(
+    private void onPostDone(
             PeerUrl url,
             int bytes,
             PeerHttp.@Nullable Response response,
@@ -131,7 +130,7 @@ final class Pipeline {
                                 response.text());
         if (response != null && response.status() == 403) {
             // With this status, the member says that this one was removed from the cluster.
-            peerContext.receiver().removed(memberId);
+            peerContext.receiver().removalReportedBy(memberId);
         }
         urls.failed(url);
         metrics.sendFailed();

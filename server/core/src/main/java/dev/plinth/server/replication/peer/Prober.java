@@ -17,7 +17,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks a member every four seconds. Warns the operator if its clock differs or it does not
+ * Sends an HTTP request to another member every four seconds, and measures the round trip and the
+ * offset of that member's clock. Warns the operator if the clocks differ or the member does not
  * respond.
  */
 final class Prober {
@@ -33,10 +34,10 @@ final class Prober {
     private final PeerHttp http;
 
     /** The moving average of the round-trip times. */
-    private volatile double smoothedNanos;
+    private volatile double smoothedRoundTripNanos;
 
-    private long warnedNanos;
-    private volatile @Nullable ScheduledFuture<?> running;
+    private long lastWarningNanos;
+    private volatile @Nullable ScheduledFuture<?> probeTask;
 
     Prober(long memberId, UrlPicker urls, PeerContext peerContext, PeerMetrics metrics) {
         this.memberId = memberId;
@@ -45,17 +46,17 @@ final class Prober {
         this.metrics = metrics;
         this.http = PeerHttp.keepingConnections(peerContext.dialer());
         // The first warning need not wait.
-        this.warnedNanos = peerContext.clock().monotonicNanos() - WARNING_PAUSE_NANOS;
+        this.lastWarningNanos = peerContext.clock().monotonicNanos() - WARNING_PAUSE_NANOS;
     }
 
     void start(EventLoop loop) {
-        running =
+        probeTask =
                 loop.scheduleAtFixedRate(
                         this::probe, PERIOD_NANOS, PERIOD_NANOS, TimeUnit.NANOSECONDS);
     }
 
     void stop() {
-        ScheduledFuture<?> started = running;
+        ScheduledFuture<?> started = probeTask;
         if (started != null) {
             started.cancel(/* mayInterruptIfRunning= */ false);
         }
@@ -68,37 +69,38 @@ final class Prober {
                 http.get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
                         .whenComplete((response, failure) -> {
                             if (response == null) {
-                                unhealthy(url, HandshakeErrors.ofConnection(failure));
+                                reportUnhealthy(url, HandshakeErrors.ofConnection(failure));
                             } else if (response.status() != 200) {
-                                unhealthy(url, response.status() + " " + response.text());
+                                reportUnhealthy(url, response.status() + " " + response.text());
                             } else {
-                                received(url, start, response.text());
+                                onResponse(url, start, response.text());
                             }
                         });
     }
 
-    private void received(PeerUrl url, long start, String json) {
+    private void onResponse(PeerUrl url, long start, String json) {
         long took = peerContext.clock().monotonicNanos() - start;
         try {
             JsonObject health = JsonParser.parseString(json).getAsJsonObject();
             if (!health.has("OK") || !health.has("Now") || !health.get("OK").getAsBoolean()) {
-                unhealthy(url, "not OK");
+                reportUnhealthy(url, "not OK");
                 return;
             }
-            smoothedNanos = 0.875 * smoothedNanos + 0.125 * took;
-            metrics.roundTrip((long) smoothedNanos);
+            smoothedRoundTripNanos = 0.875 * smoothedRoundTripNanos + 0.125 * took;
+            metrics.roundTrip((long) smoothedRoundTripNanos);
             Instant theirs = OffsetDateTime.parse(health.get("Now").getAsString()).toInstant();
             Instant ours = Instant.ofEpochMilli(peerContext.clock().wallMillis());
             // The other member read its clock half a round trip ago. The drift is negative if that
             // clock is ahead. In that case, it is the other member that warns, when it probes this
             // one.
-            Duration drift = Duration.between(theirs, ours).minusNanos((long) smoothedNanos / 2);
-            // The other clock was read at some time during the probe, so a slow probe says little
-            // about its offset.
+            Duration drift =
+                    Duration.between(theirs, ours).minusNanos((long) smoothedRoundTripNanos / 2);
+            // The other member may have read its clock at any time during the probe. So only a fast
+            // probe gives a useful offset.
             if (took < DRIFT_MAX.toNanos()) {
-                metrics.clockIsAhead(Duration.between(ours, theirs).plusNanos(took / 2));
+                metrics.setClockOffset(Duration.between(ours, theirs).plusNanos(took / 2));
             }
-            if (drift.compareTo(DRIFT_MAX) > 0 && mayWarn()) {
+            if (drift.compareTo(DRIFT_MAX) > 0 && tryClaimWarning()) {
                 peerContext
                         .log()
                         .warn(
@@ -112,13 +114,13 @@ final class Prober {
                 | DateTimeParseException
                 | IllegalStateException
                 | UnsupportedOperationException e) {
-            unhealthy(url, "invalid response: " + e.getMessage());
+            reportUnhealthy(url, "invalid response: " + e.getMessage());
         }
     }
 
-    private void unhealthy(PeerUrl url, String reason) {
+    private void reportUnhealthy(PeerUrl url, String reason) {
         urls.failed(url);
-        if (mayWarn()) {
+        if (tryClaimWarning()) {
             peerContext
                     .log()
                     .warn(
@@ -134,12 +136,12 @@ final class Prober {
      * Returns true at most once per {@link #WARNING_PAUSE_NANOS}, so only call it if there is
      * something to log.
      */
-    private synchronized boolean mayWarn() {
+    private synchronized boolean tryClaimWarning() {
         long now = peerContext.clock().monotonicNanos();
-        if (now - warnedNanos < WARNING_PAUSE_NANOS) {
+        if (now - lastWarningNanos < WARNING_PAUSE_NANOS) {
             return false;
         }
-        warnedNanos = now;
+        lastWarningNanos = now;
         return true;
     }
 }

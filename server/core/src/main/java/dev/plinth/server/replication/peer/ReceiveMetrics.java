@@ -15,7 +15,7 @@ public final class ReceiveMetrics {
 
     ReceiveMetrics(NetworkMetrics metrics, String sender) {
         bytes = metrics.receivedBytes.with(sender);
-        failures = metrics.receivedFailures.with(sender);
+        failures = metrics.receiveFailures.with(sender);
         snapshots = metrics.snapshotsReceived.with(sender);
         snapshotFailures = metrics.snapshotReceiveFailures.with(sender);
         snapshotsUnderWay = metrics.snapshotReceivesUnderWay.with(sender);
@@ -23,8 +23,8 @@ public final class ReceiveMetrics {
     }
 
     /** Adds to the number of received bytes. */
-    public void received(long count) {
-        bytes.add(count);
+    public void received(long byteCount) {
+        bytes.add(byteCount);
     }
 
     /** Counts a message that was invalid, or for which there was no room. */
@@ -36,9 +36,9 @@ public final class ReceiveMetrics {
         snapshotsUnderWay.add(1);
     }
 
-    public void snapshotEnded(boolean isTaken, long nanos) {
+    public void snapshotEnded(boolean isAccepted, long nanos) {
         snapshotsUnderWay.add(-1);
-        if (isTaken) {
+        if (isAccepted) {
             snapshots.increment();
             snapshotSeconds.observeNanos(nanos);
         } else {

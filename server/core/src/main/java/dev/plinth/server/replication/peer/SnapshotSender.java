@@ -29,7 +29,7 @@ public final class SnapshotSender {
     private static final long PAUSE_NANOS_MIN = TimeUnit.SECONDS.toNanos(2);
     private static final long PAUSE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
 
-    private final long memberId;
+    private final long receiverId;
     private final UrlPicker urls;
     private final PeerStatus status;
     private final PeerContext peerContext;
@@ -41,15 +41,15 @@ public final class SnapshotSender {
      * How long to wait after the last transfer; 0 unless it failed because of this member's own
      * data.
      */
-    private volatile long pauseNanos;
+    private volatile long retryPauseNanos;
 
     SnapshotSender(
-            long memberId,
+            long receiverId,
             UrlPicker urls,
             PeerStatus status,
             PeerContext peerContext,
             PeerMetrics metrics) {
-        this.memberId = memberId;
+        this.receiverId = receiverId;
         this.urls = urls;
         this.status = status;
         this.peerContext = peerContext;
@@ -59,16 +59,17 @@ public final class SnapshotSender {
     /**
      * Creates a sender that stands alone, for a caller that has no {@link Peer} for the receiver.
      */
-    public static SnapshotSender to(long memberId, List<String> urls, PeerContext peerContext) {
+    public static SnapshotSender standalone(
+            long receiverId, List<String> urls, PeerContext peerContext) {
         PeerMetrics metrics =
-                new PeerMetrics(peerContext.metrics(), peerContext.self().memberId(), memberId);
+                new PeerMetrics(peerContext.metrics(), peerContext.self().memberId(), receiverId);
         PeerStatus status =
-                new PeerStatus(memberId, metrics, peerContext.clock(), peerContext.log());
-        return new SnapshotSender(memberId, new UrlPicker(urls), status, peerContext, metrics);
+                new PeerStatus(receiverId, metrics, peerContext.clock(), peerContext.log());
+        return new SnapshotSender(receiverId, new UrlPicker(urls), status, peerContext, metrics);
     }
 
     /** Replaces the receiver's URLs. Any thread. */
-    public void update(List<String> newUrls) {
+    public void updateUrls(List<String> newUrls) {
         urls.update(newUrls);
     }
 
@@ -90,57 +91,61 @@ public final class SnapshotSender {
                         transfer = null;
                         metrics.snapshotEnded(
                                 isDelivered, peerContext.clock().monotonicNanos() - start);
-                        endAfterPause(isDelivered);
+                        reportResultAfterPause(isDelivered);
                     }
                 });
         return true;
     }
 
     /**
-     * Reports the result to raft, after a pause if this member's own data has made the transfer
-     * fail. raft asks for the next transfer as soon as it hears of a failure, and a damaged page, a
-     * failing disk or the alarm CORRUPT would end that one too.
+     * Reports the result to raft. If this member's own data has made the transfer fail, the report
+     * is delayed. Raft would otherwise ask for the next transfer at once, which would fail for the
+     * same reason: a damaged page, a failing disk or the alarm CORRUPT.
      */
-    private void endAfterPause(boolean isDelivered) {
+    private void reportResultAfterPause(boolean isDelivered) {
         Runnable end =
                 () -> {
                     isUnderWay.set(false);
-                    peerContext.receiver().snapshotSent(memberId, isDelivered);
+                    peerContext.receiver().snapshotSent(receiverId, isDelivered);
                 };
-        if (pauseNanos == 0) {
+        if (retryPauseNanos == 0) {
             end.run();
             return;
         }
         try {
-            var _ = peerContext.dialer().nextLoop().schedule(end, pauseNanos, TimeUnit.NANOSECONDS);
+            var _ =
+                    peerContext
+                            .dialer()
+                            .nextLoop()
+                            .schedule(end, retryPauseNanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException _) {
             // This member is stopping.
         }
     }
 
     /** Call this when the member has reopened its streams. Any thread. */
-    public void receiverReturned() {
+    public void receiverReconnected() {
         SnapshotTransfer open = transfer;
         if (open != null) {
-            open.receiverReturned();
+            open.receiverReconnected();
         }
     }
 
     private boolean send(Message message) {
         var log = peerContext.log();
         long start = peerContext.clock().monotonicNanos();
-        long lastPauseNanos = pauseNanos;
-        pauseNanos = 0;
+        long lastPauseNanos = retryPauseNanos;
+        retryPauseNanos = 0;
         try (PinnedSnapshot pinned = peerContext.snapshots().source().pin(message)) {
             var snapshot = pinned.message().snapshot();
             long index = snapshot == null ? 0 : snapshot.index();
             long bytes = pinned.databaseBytes();
             String size = ByteSizes.text(bytes);
             String from = MemberIds.text(peerContext.self().memberId());
-            String to = MemberIds.text(memberId);
+            String to = MemberIds.text(receiverId);
             // Each transfer is logged twice, with different fields. "Merged snapshot" is etcd's
             // term in its log lines.
-            Log database =
+            Log databaseLog =
                     log.with(
                             "snapshot-index",
                             index,
@@ -150,42 +155,42 @@ public final class SnapshotSender {
                             bytes,
                             "size",
                             size);
-            Log merged = log.with("from", from, "to", to, "bytes", bytes, "size", size);
-            database.info("sending database snapshot");
-            merged.info("sending merged snapshot");
-            SnapshotTransfer started = new SnapshotTransfer(memberId, urls, peerContext, pinned);
+            Log mergedLog = log.with("from", from, "to", to, "bytes", bytes, "size", size);
+            databaseLog.info("sending database snapshot");
+            mergedLog.info("sending merged snapshot");
+            SnapshotTransfer started = new SnapshotTransfer(receiverId, urls, peerContext, pinned);
             transfer = started;
             started.send();
             metrics.sent(pinned.databaseBytes());
             status.activate();
             long nanos = peerContext.clock().monotonicNanos() - start;
-            database.info("sent database snapshot", "took-ms", nanos / 1_000_000);
-            merged.info("sent merged snapshot", "took", GoDuration.format(nanos));
+            databaseLog.info("sent database snapshot", "took-ms", nanos / 1_000_000);
+            mergedLog.info("sent merged snapshot", "took", GoDuration.format(nanos));
             return true;
         } catch (DatabaseException.Corrupted
                 | DatabaseException.Failed
                 | UncheckedIOException
                 | SuspectKeysException e) {
-            // The receiver is not to blame, so its status stays.
-            pauseNanos = Math.clamp(2 * lastPauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
+            // The failure is local, so the receiver is not marked as inactive.
+            retryPauseNanos = Math.clamp(2 * lastPauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
             metrics.sendFailed();
             log.warn(
                     "failed to send database snapshot",
                     "remote-peer-id",
-                    MemberIds.text(memberId),
+                    MemberIds.text(receiverId),
                     "error",
                     String.valueOf(e.getMessage()),
                     "retry-in",
-                    GoDuration.format(pauseNanos));
+                    GoDuration.format(retryPauseNanos));
             return false;
         } catch (IOException | DatabaseException.NotOpen e) {
             metrics.sendFailed();
             status.deactivate("post snapshot", String.valueOf(e.getMessage()));
-            peerContext.receiver().unreachable(memberId);
+            peerContext.receiver().unreachable(receiverId);
             log.warn(
                     "failed to send database snapshot",
                     "remote-peer-id",
-                    MemberIds.text(memberId),
+                    MemberIds.text(receiverId),
                     "error",
                     String.valueOf(e.getMessage()));
             return false;

@@ -17,47 +17,48 @@ import org.jspecify.annotations.Nullable;
  * Sends one snapshot of the database to another member, over as many connections as that takes. If
  * the connection is lost, it asks the receiver how much has arrived and continues from there. A
  * receiver that does not keep incomplete snapshots, such as etcd, cannot resume; raft then requests
- * another snapshot. Only for one thread, except for {@link #receiverReturned}.
+ * another snapshot. Only for one thread, except for {@link #receiverReconnected}.
  */
 final class SnapshotTransfer {
     /**
-     * How many times to ask the receiver for its progress before giving up, about a second apart.
+     * How many times to ask the receiver for its progress before giving up. The requests are about
+     * a second apart.
      */
-    private static final int QUESTIONS_MAX = 20;
+    private static final int PROGRESS_REQUESTS_MAX = 20;
 
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final long RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long RESPONSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final int RESPONSE_BYTES_MAX = 4096;
 
     // The receiver's HTTP statuses when it is asked for its progress.
-    private static final int FOUND = 204;
-    private static final int NOT_FOUND = 404;
+    private static final int TRANSFER_FOUND = 204;
+    private static final int TRANSFER_NOT_FOUND = 404;
     private static final int BUSY = 503;
 
     private final long memberId;
     private final UrlPicker urls;
     private final PeerContext peerContext;
-    private final PinnedSnapshot pinned;
+    private final PinnedSnapshot snapshot;
 
     /** Identifies this transfer to the receiver, across connections. */
-    private final String name;
+    private final String transferName;
 
-    private volatile @Nullable SnapshotUpload underWay;
+    private volatile @Nullable SnapshotUpload currentUpload;
 
     SnapshotTransfer(
-            long memberId, UrlPicker urls, PeerContext peerContext, PinnedSnapshot pinned) {
+            long memberId, UrlPicker urls, PeerContext peerContext, PinnedSnapshot snapshot) {
         this.memberId = memberId;
         this.urls = urls;
         this.peerContext = peerContext;
-        this.pinned = pinned;
-        // The time makes names unique within this process. After a restart, the clock can repeat a
-        // value, but hardly for a database of the same size.
-        this.name =
+        this.snapshot = snapshot;
+        // The time makes the name unique within this process. After a restart, the clock can repeat
+        // a value, but the database is then unlikely to have the same size too.
+        this.transferName =
                 "%s-%s-%x-%x"
                         .formatted(
                                 MemberIds.text(peerContext.self().memberId()),
                                 MemberIds.text(memberId),
-                                pinned.databaseBytes(),
+                                snapshot.databaseBytes(),
                                 peerContext.clock().monotonicNanos());
     }
 
@@ -71,8 +72,9 @@ final class SnapshotTransfer {
         while (true) {
             PeerUrl url = urls.pick();
             IOException failure;
-            try (SnapshotUpload upload = SnapshotUpload.open(url, peerContext, name, offset)) {
-                underWay = upload;
+            try (SnapshotUpload upload =
+                    SnapshotUpload.open(url, peerContext, transferName, offset)) {
+                currentUpload = upload;
                 failure = sendFrom(offset, upload);
             } catch (IOException e) {
                 urls.failed(url);
@@ -82,17 +84,18 @@ final class SnapshotTransfer {
                 return;
             }
             urls.failed(url);
-            long arrived = askForProgress(failure);
-            if (arrived <= offset) {
-                // The question may have overtaken the data, which came on another connection.
+            long arrivedBytes = askForProgress(failure);
+            if (arrivedBytes <= offset) {
+                // The request for the progress may have overtaken the data, which travels on
+                // another connection.
                 pause();
-                arrived = askForProgress(failure);
+                arrivedBytes = askForProgress(failure);
             }
             // Without any progress since the last attempt, another one would hardly help.
-            if (arrived <= offset || arrived > pinned.databaseBytes()) {
+            if (arrivedBytes <= offset || arrivedBytes > snapshot.databaseBytes()) {
                 throw failure;
             }
-            offset = arrived;
+            offset = arrivedBytes;
             peerContext
                     .log()
                     .info(
@@ -102,7 +105,7 @@ final class SnapshotTransfer {
                             "offset",
                             offset,
                             "bytes",
-                            pinned.databaseBytes(),
+                            snapshot.databaseBytes(),
                             "error",
                             String.valueOf(failure.getMessage()));
         }
@@ -112,10 +115,10 @@ final class SnapshotTransfer {
      * Call this when the receiver has reconnected. If only its final response is missing, the
      * transfer stops waiting for that and asks for the receiver's progress.
      */
-    void receiverReturned() {
-        SnapshotUpload open = underWay;
-        if (open != null) {
-            open.receiverReturned();
+    void receiverReconnected() {
+        SnapshotUpload upload = currentUpload;
+        if (upload != null) {
+            upload.receiverReconnected();
         }
     }
 
@@ -126,8 +129,8 @@ final class SnapshotTransfer {
     private @Nullable IOException sendFrom(long offset, SnapshotUpload upload)
             throws SnapshotUpload.RefusedException {
         try {
-            upload.writeHead(pinned.message().toBytes(peerContext.self().form()));
-            pinned.writeTo(upload, offset);
+            upload.writeRaftMessage(snapshot.message().toBytes(peerContext.self().wireForm()));
+            snapshot.writeTo(upload, offset);
             upload.finish();
             return null;
         } catch (SnapshotUpload.RefusedException e) {
@@ -144,9 +147,9 @@ final class SnapshotTransfer {
      *     no usable answer
      */
     private long askForProgress(IOException failure) throws IOException {
-        for (int question = 0; question < QUESTIONS_MAX; question++) {
-            PeerHttp.Response response = ask();
-            if (response != null && response.status() == FOUND) {
+        for (int attempt = 0; attempt < PROGRESS_REQUESTS_MAX; attempt++) {
+            PeerHttp.Response response = requestProgressOnce();
+            if (response != null && response.status() == TRANSFER_FOUND) {
                 try {
                     return PeerHeaders.offset(response.headers());
                 } catch (NumberFormatException e) {
@@ -154,7 +157,7 @@ final class SnapshotTransfer {
                     throw failure;
                 }
             }
-            if (response != null && response.status() == NOT_FOUND) {
+            if (response != null && response.status() == TRANSFER_NOT_FOUND) {
                 return 0;
             }
             if (response != null && response.status() != BUSY) {
@@ -166,7 +169,7 @@ final class SnapshotTransfer {
     }
 
     /** Asks once. Returns null if the request fails. */
-    private PeerHttp.@Nullable Response ask() throws IOException {
+    private PeerHttp.@Nullable Response requestProgressOnce() throws IOException {
         PeerUrl url = urls.pick();
         try {
             return peerContext
@@ -175,10 +178,10 @@ final class SnapshotTransfer {
                             url,
                             "/raft/snapshot",
                             headers -> {
-                                PeerHeaders.introduce(headers, peerContext.self());
-                                headers.set(PeerHeaders.TRANSFER, name);
+                                PeerHeaders.addIdentity(headers, peerContext.self());
+                                headers.set(PeerHeaders.TRANSFER, transferName);
                             },
-                            RESPONSE_NANOS,
+                            RESPONSE_TIMEOUT_NANOS,
                             RESPONSE_BYTES_MAX)
                     .get();
         } catch (ExecutionException _) {

@@ -41,13 +41,13 @@ final class SnapshotUpload implements WritableByteChannel {
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
     /** Give up if the receiver accepts no data for this long. */
-    private static final long STALL_NANOS = 5 * NANOS_PER_SECOND;
+    private static final long STALL_TIMEOUT_NANOS = 5 * NANOS_PER_SECOND;
 
     /**
      * Give up if the response takes longer than this. The receiver syncs the whole file before it
      * responds.
      */
-    private static final long RESPONSE_NANOS = 60 * NANOS_PER_SECOND;
+    private static final long RESPONSE_TIMEOUT_NANOS = 60 * NANOS_PER_SECOND;
 
     /** The receiver has responded with a rejection, so resuming would not help. */
     static final class RefusedException extends IOException {
@@ -70,7 +70,7 @@ final class SnapshotUpload implements WritableByteChannel {
     private int status;
 
     /** Whether the whole request has been written, so that only the response is missing. */
-    private boolean isResponseOwed;
+    private boolean isRequestComplete;
 
     private boolean hasResponse;
     private String failure = "connection closed";
@@ -79,13 +79,15 @@ final class SnapshotUpload implements WritableByteChannel {
     private SnapshotUpload(PeerContext peerContext, PeerUrl url) throws IOException {
         this.peerContext = peerContext;
         var connecting =
-                peerContext.dialer().connect(url, peerContext.dialer().nextLoop(), new Events());
+                peerContext
+                        .dialer()
+                        .connect(url, peerContext.dialer().nextLoop(), new ResponseHandler());
         connecting.awaitUninterruptibly();
         if (!connecting.isSuccess()) {
             throw new IOException(HandshakeErrors.ofConnection(connecting.cause()));
         }
         channel = connecting.getNow();
-        SnapshotTransfers settings = peerContext.snapshots();
+        SnapshotTransferSettings settings = peerContext.snapshots();
         pace =
                 new SnapshotPace(
                         settings.bytesPerSecond(),
@@ -96,10 +98,11 @@ final class SnapshotUpload implements WritableByteChannel {
     /**
      * Connects and sends the request's headers.
      *
-     * @param transfer identifies the whole transfer; this request may be a later part of it
+     * @param transferName identifies the whole transfer; this request may be a later part of it
      * @param offset position in the database at which this request continues
      */
-    static SnapshotUpload open(PeerUrl url, PeerContext peerContext, String transfer, long offset)
+    static SnapshotUpload open(
+            PeerUrl url, PeerContext peerContext, String transferName, long offset)
             throws IOException {
         SnapshotUpload upload = new SnapshotUpload(peerContext, url);
         var request =
@@ -110,8 +113,8 @@ final class SnapshotUpload implements WritableByteChannel {
         request.headers()
                 .set(HttpHeaderNames.HOST, url.hostHeader())
                 .set(HttpHeaderNames.CONTENT_TYPE, "application/octet-stream");
-        PeerHeaders.introduce(request.headers(), peerContext.self());
-        request.headers().set(PeerHeaders.TRANSFER, transfer);
+        PeerHeaders.addIdentity(request.headers(), peerContext.self());
+        request.headers().set(PeerHeaders.TRANSFER, transferName);
         if (offset > 0) {
             request.headers().set(PeerHeaders.OFFSET, offset);
         }
@@ -121,7 +124,7 @@ final class SnapshotUpload implements WritableByteChannel {
     }
 
     /** Sends raft's message that describes the database, preceded by its length. */
-    void writeHead(byte[] message) throws IOException {
+    void writeRaftMessage(byte[] message) throws IOException {
         ByteBuf head = Unpooled.buffer(Long.BYTES);
         head.writeLong(message.length);
         send(Unpooled.wrappedBuffer(head, Unpooled.wrappedBuffer(message)));
@@ -143,7 +146,7 @@ final class SnapshotUpload implements WritableByteChannel {
     private void send(ByteBuf piece) throws IOException {
 
         try {
-            awaitTurn(piece.readableBytes());
+            awaitReadyToSend(piece.readableBytes());
         } catch (IOException e) {
             piece.release();
             throw e;
@@ -152,11 +155,11 @@ final class SnapshotUpload implements WritableByteChannel {
     }
 
     /** Waits until the socket accepts more data and the rate limit allows it. */
-    private void awaitTurn(int bytes) throws IOException {
-        long due = pace.due(bytes, peerContext.clock().monotonicNanos());
+    private void awaitReadyToSend(int bytes) throws IOException {
+        long due = pace.nextSendNanos(bytes, peerContext.clock().monotonicNanos());
         lock.lock();
         try {
-            long stallLeft = STALL_NANOS;
+            long stallLeft = STALL_TIMEOUT_NANOS;
             while (!isWritable && !isClosed) {
                 if (stallLeft <= 0) {
                     throw new IOException("the receiver accepted no data for five seconds");
@@ -200,9 +203,9 @@ final class SnapshotUpload implements WritableByteChannel {
     void finish() throws IOException {
         lock.lock();
         try {
-            isResponseOwed = true;
+            isRequestComplete = true;
             var _ = channel.writeAndFlush(LastHttpContent.EMPTY_LAST_CONTENT);
-            long left = RESPONSE_NANOS;
+            long left = RESPONSE_TIMEOUT_NANOS;
             while (!hasResponse && !isClosed) {
                 if (left <= 0) {
                     throw new IOException("no response to the snapshot");
@@ -228,10 +231,10 @@ final class SnapshotUpload implements WritableByteChannel {
      * this request, while the old connection can still look open. So if only the response is
      * missing, this stops waiting for it. Any thread.
      */
-    void receiverReturned() {
+    void receiverReconnected() {
         lock.lock();
         try {
-            if (isResponseOwed && !isClosed) {
+            if (isRequestComplete && !isClosed) {
                 isClosed = true;
                 failure = "the receiver has reconnected";
                 changed.signalAll();
@@ -251,7 +254,7 @@ final class SnapshotUpload implements WritableByteChannel {
         var _ = channel.close();
     }
 
-    private final class Events extends SimpleChannelInboundHandler<HttpObject> {
+    private final class ResponseHandler extends SimpleChannelInboundHandler<HttpObject> {
         @Override
         protected void channelRead0(ChannelHandlerContext context, HttpObject part) {
             lock.lock();
@@ -273,22 +276,22 @@ final class SnapshotUpload implements WritableByteChannel {
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
-            change(context.channel().isWritable(), /* closeReason= */ null);
+            updateState(context.channel().isWritable(), /* closeReason= */ null);
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            change(/* writable= */ false, "connection closed");
+            updateState(/* writable= */ false, "connection closed");
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            change(/* writable= */ false, HandshakeErrors.ofConnection(cause));
+            updateState(/* writable= */ false, HandshakeErrors.ofConnection(cause));
             var _ = context.close();
         }
 
         /** Updates the state of the connection and wakes the writing thread. */
-        private void change(boolean writable, @Nullable String closeReason) {
+        private void updateState(boolean writable, @Nullable String closeReason) {
             lock.lock();
             try {
                 isWritable = writable;

@@ -13,7 +13,7 @@ import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.sockets.ChunkReader;
-import dev.plinth.server.sockets.LoanedReads;
+import dev.plinth.server.sockets.ReusedReadBufferAllocator;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>If a peer is far ahead of this member's log, we slow it down: we stop reading from the socket
  * while too many bytes are waiting for raft. Everything here runs on a single event loop, except
- * {@code isOpen}, {@code stop} and {@code resume}.
+ * {@code isOpen}, {@code stop} and {@code removeQueuedBytes}.
  */
 final class StreamReader {
     private static final long REDIAL_NANOS = 100_000_000L;
@@ -58,13 +58,13 @@ final class StreamReader {
      * For how long arriving proposals are dropped after a long silence. They may have been under
      * way all that time, and their callers may have given up.
      */
-    private static final long OLD_PROPOSALS_NANOS = 1_000_000_000L;
+    private static final long DROP_PROPOSALS_NANOS = 1_000_000_000L;
 
     /** How many bytes may wait in raft's queue before we stop reading. */
-    private static final long UNTAKEN_BYTES_MAX = 32L << 20;
+    private static final long QUEUED_BYTES_MAX = 32L << 20;
 
     /**
-     * Shorter reads do not count against {@link #UNTAKEN_BYTES_MAX}, since raft's queue also limits
+     * Shorter reads do not count against {@link #QUEUED_BYTES_MAX}, since raft's queue also limits
      * its number of items, and so their total size.
      */
     private static final int COUNTED_BYTES_MIN = 512;
@@ -78,10 +78,10 @@ final class StreamReader {
     private final PeerStatus status;
     private final PeerContext peerContext;
     private final PeerMetrics metrics;
-    private final MessageFilter gate;
+    private final MessageFilter filter;
     private final EventLoop loop;
     private final Runnable onConnectionRefused;
-    private final AtomicLong untakenBytes = new AtomicLong();
+    private final AtomicLong queuedBytes = new AtomicLong();
     private volatile @Nullable Channel channel;
     private volatile boolean isStopped;
     private long lastDialNanos;
@@ -96,7 +96,7 @@ final class StreamReader {
             PeerStatus status,
             PeerContext peerContext,
             PeerMetrics metrics,
-            MessageFilter gate,
+            MessageFilter filter,
             EventLoop loop,
             Runnable onConnectionRefused) {
         this.memberId = memberId;
@@ -105,7 +105,7 @@ final class StreamReader {
         this.status = status;
         this.peerContext = peerContext;
         this.metrics = metrics;
-        this.gate = gate;
+        this.filter = filter;
         this.loop = loop;
         this.onConnectionRefused = onConnectionRefused;
     }
@@ -148,7 +148,7 @@ final class StreamReader {
                 .connect(url, loop, attempt)
                 .addListener(done -> {
                     if (!done.isSuccess()) {
-                        attempt.failed(done.cause());
+                        attempt.onConnectFailed(done.cause());
                     }
                 });
     }
@@ -178,11 +178,11 @@ final class StreamReader {
         private int errorStatus;
 
         private long arrivedBytes;
-        private long heardNanos;
+        private long lastReadNanos;
         private long silenceEndNanos;
-        private boolean hasOldProposals;
+        private boolean isDroppingProposals;
         private boolean isEnded;
-        private boolean isOfOlderMember;
+        private boolean peerRunsOlderRelease;
 
         /**
          * Whether further bytes must be ignored. After an error, TLS may still pass on bytes that
@@ -202,10 +202,13 @@ final class StreamReader {
                 return;
             }
             var sizes = new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(READS_PER_TURN);
-            // LoanedReads reads into a buffer that is reused, instead of allocating one for each
+            // ReusedReadBufferAllocator reads into a buffer that is reused, instead of allocating
+            // one for each
             // read.
-            context.channel().config().setRecvByteBufAllocator(new LoanedReads(sizes));
-            heardNanos = peerContext.clock().monotonicNanos();
+            context.channel()
+                    .config()
+                    .setRecvByteBufAllocator(new ReusedReadBufferAllocator(sizes));
+            lastReadNanos = peerContext.clock().monotonicNanos();
             checkSilence(context);
             PeerIdentity self = peerContext.self();
             var request =
@@ -214,7 +217,7 @@ final class StreamReader {
                             HttpMethod.GET,
                             "/raft/stream/" + kind.path() + "/" + MemberIds.text(self.memberId()));
             request.headers().set(HttpHeaderNames.HOST, url.hostHeader());
-            PeerHeaders.introduce(request.headers(), self);
+            PeerHeaders.addIdentity(request.headers(), self);
             request.headers().set(PeerHeaders.TO, MemberIds.text(memberId));
             var _ = context.writeAndFlush(request);
         }
@@ -225,23 +228,23 @@ final class StreamReader {
                 if (isBroken || closeIfOlderMemberRefused(context)) {
                     return;
                 }
-                noteArrival();
-                // Raw bytes arrive once receivedHead has removed the HTTP codec.
+                recordArrivalOrThrowIfStale();
+                // Raw bytes arrive once onResponseHead has removed the HTTP codec.
                 if (part instanceof ByteBuf bytes) {
-                    receivedChunks(context, bytes);
+                    onChunks(context, bytes);
                     return;
                 }
                 if (part instanceof HttpObject object && object.decoderResult().isFailure()) {
                     throw new IOException("malformed response", object.decoderResult().cause());
                 }
                 if (part instanceof HttpResponse response) {
-                    receivedHead(context, response);
+                    onResponseHead(context, response);
                 }
                 if (part instanceof HttpContent content) {
-                    received(content.content());
+                    onBody(content.content());
                 }
                 if (part instanceof LastHttpContent) {
-                    ended(context);
+                    onResponseEnd(context);
                 }
             } finally {
                 ReferenceCountUtil.release(part);
@@ -250,21 +253,21 @@ final class StreamReader {
 
         /**
          * Closes the connection and returns true if the member runs etcd or Plinth up to 0.4.0, and
-         * such members are refused. That may begin while the stream is open, so each read checks
-         * it.
+         * such members are refused. The refusal may be switched on while the stream is open, so
+         * each read calls this.
          */
         private boolean closeIfOlderMemberRefused(ChannelHandlerContext context) {
-            if (!isOfOlderMember || !gate.refusesOlderMembers()) {
+            if (!peerRunsOlderRelease || !filter.refusesOlderMembers()) {
                 return false;
             }
             isBroken = true;
-            status.refuse();
+            status.recordRefusal();
             var _ = context.close();
             return true;
         }
 
         private void checkSilence(ChannelHandlerContext context) {
-            long left = readTimeoutNanos() - (peerContext.clock().monotonicNanos() - heardNanos);
+            long left = readTimeoutNanos() - (peerContext.clock().monotonicNanos() - lastReadNanos);
             if (left > 0) {
                 silenceCheck =
                         loop.schedule(() -> checkSilence(context), left, TimeUnit.NANOSECONDS);
@@ -274,41 +277,43 @@ final class StreamReader {
         }
 
         /**
-         * Records that data has arrived, and throws if this process was frozen before. The peer
-         * writes something at least every two seconds. So after a silence longer than the timeout,
-         * the data in the socket is old, and the timer that would have closed the connection has
-         * not run yet. If the timeout was increased, the connection may survive a silence that is
-         * too long for proposals. Those are then dropped for a while.
+         * Records that data has arrived, and throws if the data is stale. The peer writes something
+         * at least every two seconds, and a timer closes a connection that stays silent for the
+         * read timeout. So if data arrives after a longer silence, this process was frozen while
+         * the data lay in the socket.
+         *
+         * <p>If the read timeout was increased, the connection can survive a silence that is longer
+         * than a proposal may wait. Arriving proposals are then dropped for a while.
          */
-        private void noteArrival() throws IOException {
+        private void recordArrivalOrThrowIfStale() throws IOException {
             long now = peerContext.clock().monotonicNanos();
-            long silenceNanos = now - heardNanos;
+            long silenceNanos = now - lastReadNanos;
             if (silenceNanos >= readTimeoutNanos()) {
                 throw new IOException(
                         "the received data is older than " + readTimeoutNanos() + " ns");
             }
-            heardNanos = now;
+            lastReadNanos = now;
             if (silenceNanos >= MessageReceiver.PROPOSAL_WAIT_NANOS_MAX) {
-                hasOldProposals = true;
+                isDroppingProposals = true;
                 silenceEndNanos = now;
             }
         }
 
         private void dropOldProposals() {
-            if (hasOldProposals) {
+            if (isDroppingProposals) {
                 arrived.removeIf(message -> message.type() == MessageType.PROP);
-                hasOldProposals = heardNanos - silenceEndNanos < OLD_PROPOSALS_NANOS;
+                isDroppingProposals = lastReadNanos - silenceEndNanos < DROP_PROPOSALS_NANOS;
             }
         }
 
-        private void receivedHead(ChannelHandlerContext context, HttpResponse response) {
+        private void onResponseHead(ChannelHandlerContext context, HttpResponse response) {
             int code = response.status().code();
             // Only Plinth after 0.4.0 sends this header.
-            boolean isCurrent = response.headers().contains(PeerHeaders.ACCESS);
+            boolean isCurrentRelease = response.headers().contains(PeerHeaders.ACCESS);
             // An error without the header may come from a proxy.
-            if (isCurrent || code == 200) {
-                isOfOlderMember = !isCurrent;
-                status.setOlder(isOfOlderMember);
+            if (isCurrentRelease || code == 200) {
+                peerRunsOlderRelease = !isCurrentRelease;
+                status.setRunsOlderRelease(peerRunsOlderRelease);
             }
             if (closeIfOlderMemberRefused(context)) {
                 return;
@@ -331,28 +336,28 @@ final class StreamReader {
             }
         }
 
-        private void receivedChunks(ChannelHandlerContext context, ByteBuf in) throws IOException {
+        private void onChunks(ChannelHandlerContext context, ByteBuf in) throws IOException {
             int end = in.writerIndex();
             int bytes;
-            while ((bytes = chunks.next(in)) > 0) {
+            while ((bytes = chunks.skipToData(in)) > 0) {
                 // Show the decoder only this chunk's data, and then restore the buffer's end.
-                received(in.writerIndex(in.readerIndex() + bytes));
+                onBody(in.writerIndex(in.readerIndex() + bytes));
                 in.writerIndex(end);
             }
             if (bytes == ChunkReader.END) {
-                ended(context);
+                onResponseEnd(context);
             }
         }
 
         private void admit(Message message) {
-            if (WarmUpNotice.is(message)) {
+            if (WarmUpNotice.isNotice(message)) {
                 status.setCold(WarmUpNotice.saysCold(message));
-            } else if (gate.admits(message)) {
+            } else if (filter.admits(message)) {
                 arrived.add(message);
             }
         }
 
-        private void received(ByteBuf bytes) throws StreamFormatException {
+        private void onBody(ByteBuf bytes) throws StreamFormatException {
             StreamDecoder open = decoder;
             if (open != null) {
                 arrivedBytes += bytes.readableBytes();
@@ -374,14 +379,14 @@ final class StreamReader {
             arrived.clear();
             long bytes = arrivedBytes;
             arrivedBytes = 0;
-            metrics.receive().received(bytes);
+            metrics.receiveMetrics().received(bytes);
             if (messages.isEmpty()) {
                 return;
             }
-            Runnable taken = hold(context.channel(), bytes);
-            if (!peerContext.receiver().receive(messages, taken)) {
-                taken.run();
-                metrics.receive().failed();
+            Runnable onDequeued = addQueuedBytes(context.channel(), bytes);
+            if (!peerContext.receiver().receive(messages, onDequeued)) {
+                onDequeued.run();
+                metrics.receiveMetrics().failed();
                 peerContext
                         .log()
                         .warn(
@@ -394,27 +399,27 @@ final class StreamReader {
         }
 
         /**
-         * Counts bytes that wait for raft, and stops reading if there are too many. Returns what to
-         * run once it has taken them.
+         * Counts bytes that wait for raft, and stops reading if there are too many. Returns the
+         * callback to run once raft has taken them.
          */
-        private Runnable hold(Channel source, long bytes) {
+        private Runnable addQueuedBytes(Channel source, long bytes) {
             if (bytes < COUNTED_BYTES_MIN) {
                 return () -> {};
             }
-            if (untakenBytes.addAndGet(bytes) > UNTAKEN_BYTES_MAX) {
+            if (queuedBytes.addAndGet(bytes) > QUEUED_BYTES_MAX) {
                 source.config().setAutoRead(false);
             }
-            return () -> resume(source, bytes);
+            return () -> removeQueuedBytes(source, bytes);
         }
 
-        private void resume(Channel source, long takenBytes) {
-            untakenBytes.addAndGet(-takenBytes);
-            if (!source.config().isAutoRead() && untakenBytes.get() <= UNTAKEN_BYTES_MAX / 2) {
+        private void removeQueuedBytes(Channel source, long takenBytes) {
+            queuedBytes.addAndGet(-takenBytes);
+            if (!source.config().isAutoRead() && queuedBytes.get() <= QUEUED_BYTES_MAX / 2) {
                 source.config().setAutoRead(true);
             }
         }
 
-        private void ended(ChannelHandlerContext context) {
+        private void onResponseEnd(ChannelHandlerContext context) {
             if (errorStatus != 0) {
                 handleErrorResponse(errorStatus, errorBody.toString().strip());
             }
@@ -428,7 +433,7 @@ final class StreamReader {
                 case 410 -> {
                     // The peer says that this member was removed from the cluster.
                     isStopped = true;
-                    peerContext.receiver().removed(memberId);
+                    peerContext.receiver().removalReportedBy(memberId);
                 }
                 case 404 -> {
                     urls.failed(url);
@@ -449,7 +454,7 @@ final class StreamReader {
                             "remote-peer-url",
                             url.toString(),
                             "error",
-                            isKnown(text)
+                            isKnownPreconditionError(text)
                                     ? text
                                     : "unhandled error \"" + text + "\" when precondition failed");
                 }
@@ -465,7 +470,7 @@ final class StreamReader {
             }
         }
 
-        private static boolean isKnown(String text) {
+        private static boolean isKnownPreconditionError(String text) {
             return text.equals(PeerHeaders.INCOMPATIBLE_VERSION)
                     || text.equals(PeerHeaders.CLUSTER_MISMATCH);
         }
@@ -507,7 +512,7 @@ final class StreamReader {
         }
 
         /** The connection could not be opened. */
-        private void failed(Throwable cause) {
+        private void onConnectFailed(Throwable cause) {
             urls.failed(url);
             status.deactivate("dial " + kind.path(), HandshakeErrors.ofConnection(cause));
             if (isConnectionRefused(cause)) {

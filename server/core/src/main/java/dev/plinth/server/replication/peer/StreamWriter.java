@@ -48,7 +48,7 @@ final class StreamWriter {
     private static final int ENTRY_PREFIX_BYTES = Long.BYTES;
 
     /** A connection to write to. Only the event loop uses its fields. */
-    private final class Link extends ChannelInboundHandlerAdapter implements Runnable {
+    private final class Connection extends ChannelInboundHandlerAdapter implements Runnable {
         private final Channel channel;
         private final ChunkWriter chunks;
         private final StreamEncoder encoder;
@@ -56,11 +56,12 @@ final class StreamWriter {
         private int unwrittenHeartbeats;
 
         /**
-         * Whether this connection has last told the reader that this process is still warming up.
+         * Whether the latest notice on this connection has said that this process is still warming
+         * up.
          */
-        private boolean hasSaidCold;
+        private boolean isAnnouncedCold;
 
-        Link(Channel channel, StreamEncoder encoder) {
+        Connection(Channel channel, StreamEncoder encoder) {
             this.channel = channel;
             this.chunks = new ChunkWriter(channel.pipeline().context(HttpServerCodec.class));
             this.encoder = encoder;
@@ -70,7 +71,7 @@ final class StreamWriter {
             heartbeats =
                     channel.eventLoop()
                             .scheduleAtFixedRate(
-                                    this::beat,
+                                    this::sendLinkHeartbeat,
                                     LINK_HEARTBEAT_NANOS,
                                     LINK_HEARTBEAT_NANOS,
                                     TimeUnit.NANOSECONDS);
@@ -84,10 +85,10 @@ final class StreamWriter {
          * drop messages.
          */
         private void sendWarmUpState() {
-            if (isCold.getAsBoolean() != hasSaidCold) {
-                hasSaidCold = !hasSaidCold;
-                ByteBuf frame = chunks.begin(SHORT_MESSAGES_BYTES);
-                encoder.encode(WarmUpNotice.of(hasSaidCold), frame);
+            if (isCold.getAsBoolean() != isAnnouncedCold) {
+                isAnnouncedCold = !isAnnouncedCold;
+                ByteBuf frame = chunks.newChunkBuffer(SHORT_MESSAGES_BYTES);
+                encoder.encode(WarmUpNotice.of(isAnnouncedCold), frame);
                 chunks.write(frame, channel.newPromise());
                 chunks.flush();
             }
@@ -96,13 +97,13 @@ final class StreamWriter {
         /**
          * Sends a link heartbeat, or ends the connection if too many have not reached the socket.
          */
-        private void beat() {
+        private void sendLinkHeartbeat() {
             if (unwrittenHeartbeats >= unwrittenHeartbeatsMax) {
-                lost("the peer does not read");
+                fail("the peer does not read");
                 return;
             }
             unwrittenHeartbeats++;
-            ByteBuf frame = chunks.begin(64);
+            ByteBuf frame = chunks.newChunkBuffer(64);
             encoder.encodeLinkHeartbeat(frame);
             ChannelPromise written = channel.newPromise();
             written.addListener(done -> {
@@ -121,7 +122,7 @@ final class StreamWriter {
             } catch (RuntimeException | Error fault) {
                 // The connection has to end, because a message is lost, and no further task would
                 // drain the queue.
-                lost(String.valueOf(fault));
+                fail(String.valueOf(fault));
             }
         }
 
@@ -132,20 +133,20 @@ final class StreamWriter {
         private void drain() {
             ByteBuf burst = null;
             while (channel.isWritable()) {
-                Message message = take(this);
+                Message message = pollFor(this);
                 if (message == null) {
                     break;
                 }
                 // Reserve the whole size in advance, because a buffer that grows would copy its
                 // entries again.
                 int size =
-                        Math.toIntExact(MessageQueue.size(message))
+                        Math.toIntExact(MessageQueue.bytesOf(message))
                                 + message.entries().size() * ENTRY_PREFIX_BYTES;
                 if (burst == null) {
-                    burst = chunks.begin(size + SHORT_MESSAGES_BYTES);
+                    burst = chunks.newChunkBuffer(size + SHORT_MESSAGES_BYTES);
                 } else if (!ChunkWriter.hasRoom(burst, size)) {
                     write(burst);
-                    burst = chunks.begin(Math.max(size, BURST_BYTES));
+                    burst = chunks.newChunkBuffer(Math.max(size, BURST_BYTES));
                 }
                 encoder.encode(message, burst);
             }
@@ -168,17 +169,17 @@ final class StreamWriter {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            lost("connection closed");
+            fail("connection closed");
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            lost(HandshakeErrors.ofConnection(cause));
+            fail(HandshakeErrors.ofConnection(cause));
         }
 
-        private void lost(String reason) {
+        private void fail(String reason) {
             close();
-            dropped(this, reason);
+            onConnectionLost(this, reason);
         }
 
         private void close() {
@@ -202,9 +203,12 @@ final class StreamWriter {
 
     // Guarded by this.
     private final MessageQueue queue;
-    private @Nullable Link link;
+    private @Nullable Connection connection;
 
-    /** Whether {@link #link} will look at the queue without another task. */
+    /**
+     * Whether a drain of the queue is running or will follow, so that {@link #offer} need not
+     * schedule one.
+     */
     private boolean isDrainScheduled;
 
     private boolean isStopped;
@@ -236,14 +240,14 @@ final class StreamWriter {
     }
 
     synchronized boolean isOpen() {
-        return link != null;
+        return connection != null;
     }
 
     /** Adds a message. Returns false if the stream is down or too much is waiting. Any thread. */
     boolean offer(Message message) {
-        Link current;
+        Connection current;
         synchronized (this) {
-            current = link;
+            current = connection;
             if (current == null || !queue.offer(message)) {
                 return false;
             }
@@ -261,8 +265,8 @@ final class StreamWriter {
      * connection.
      */
     @SuppressWarnings("ReferenceEquality") // which connection it is
-    private synchronized @Nullable Message take(Link taker) {
-        if (taker != link) {
+    private synchronized @Nullable Message pollFor(Connection caller) {
+        if (caller != connection) {
             return null;
         }
         Message next = queue.poll();
@@ -272,15 +276,15 @@ final class StreamWriter {
 
     /** Starts using a connection whose response has begun. Call this on its event loop. */
     void attach(Channel channel) {
-        Link added = new Link(channel, kind.newEncoder(peerContext.self().form()));
-        Link replaced;
+        Connection added = new Connection(channel, kind.newEncoder(peerContext.self().wireForm()));
+        Connection replaced;
         synchronized (this) {
             if (isStopped) {
                 var _ = channel.close();
                 return;
             }
-            replaced = link;
-            link = added;
+            replaced = connection;
+            connection = added;
             isDrainScheduled = false;
             queue.clear();
         }
@@ -295,13 +299,13 @@ final class StreamWriter {
     }
 
     @SuppressWarnings("ReferenceEquality") // which connection it is
-    private void dropped(Link lost, String reason) {
+    private void onConnectionLost(Connection lost, String reason) {
         boolean hadMessages;
         synchronized (this) {
-            if (lost != link) {
+            if (lost != connection) {
                 return;
             }
-            link = null;
+            connection = null;
             hadMessages = queue.size() > 0;
             queue.clear();
             if (isStopped) {
@@ -318,9 +322,9 @@ final class StreamWriter {
 
     /** Tells the reader that this process has finished its warm-up. Any thread. */
     void sendWarmUpState() {
-        Link current;
+        Connection current;
         synchronized (this) {
-            current = link;
+            current = connection;
         }
         if (current != null) {
             current.channel.eventLoop().execute(current::sendWarmUpState);
@@ -329,11 +333,11 @@ final class StreamWriter {
 
     /** Closes the connection and accepts no new one. */
     void stop() {
-        Link current;
+        Connection current;
         synchronized (this) {
             isStopped = true;
-            current = link;
-            link = null;
+            current = connection;
+            connection = null;
             queue.clear();
         }
         if (current != null) {

@@ -12,7 +12,7 @@ final class UrlPicker {
     private static final List<PeerUrl> NOWHERE = List.of(PeerUrl.of("http://no-peer-url.invalid"));
 
     private List<PeerUrl> urls;
-    private int at;
+    private int currentIndex;
 
     UrlPicker(List<String> urls) {
         this.urls = parsed(urls);
@@ -27,18 +27,18 @@ final class UrlPicker {
         List<PeerUrl> parsed = parsed(newUrls);
         if (!parsed.equals(urls)) {
             urls = parsed;
-            at = 0;
+            currentIndex = 0;
         }
     }
 
     synchronized PeerUrl pick() {
-        return urls.get(at % urls.size());
+        return urls.get(currentIndex % urls.size());
     }
 
     /** Switches to the next URL, unless another caller already did. */
     synchronized void failed(PeerUrl url) {
-        if (urls.get(at % urls.size()).equals(url)) {
-            at = (at + 1) % urls.size();
+        if (urls.get(currentIndex % urls.size()).equals(url)) {
+            currentIndex = (currentIndex + 1) % urls.size();
         }
     }
 }

@@ -13,8 +13,8 @@ import java.util.List;
  * however slow the disk, the followers or the apply loop are.
  *
  * <p>On a leader, its own proposals and forwarded ones each have half of the limit, so that neither
- * can keep the others out. A follower at the limit drops appends, which raft repeats. The entry or
- * message that reaches the limit may exceed it.
+ * can keep the others out. A follower at the limit drops append messages, and the leader sends them
+ * again. The last admitted entry or message may take the backlog beyond the limit.
  *
  * <p>Only for the raft loop. It costs one addition per entry.
  */
@@ -46,27 +46,29 @@ public final class ApplyBacklog {
     private long arrivingBytes;
 
     /**
-     * @param found the entries in the log at the start
+     * @param initialEntries the entries in the log at the start
      */
-    public ApplyBacklog(RawNode node, List<Entry> found, MemoryQuota quota) {
+    public ApplyBacklog(RawNode node, List<Entry> initialEntries, MemoryQuota quota) {
         this.node = node;
         this.quota = quota;
         List<Entry> unapplied =
-                found.stream().filter(entry -> entry.index() > node.appliedIndex()).toList();
+                initialEntries.stream()
+                        .filter(entry -> entry.index() > node.appliedIndex())
+                        .toList();
         if (!unapplied.isEmpty()) {
             add(unapplied.getLast().index(), bytesOf(unapplied), /* ownBatchBytes= */ 0);
         }
     }
 
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
-    public long room() {
+    public long roomBytes() {
         forgetApplied();
         long bytesMax = quota.limitBytes();
         return Math.min(bytesMax / 2 - ownBytes, bytesMax - bytes - arrivingBytes);
     }
 
     /** Whether there is room for a forwarded proposal. If so, its size is counted from now on. */
-    public boolean admitsProposal(Message proposal) {
+    public boolean tryAdmitProposal(Message proposal) {
         forgetApplied();
         if (bytes - ownBytes + arrivingBytes >= quota.limitBytes() / 2) {
             return false;
@@ -76,7 +78,7 @@ public final class ApplyBacklog {
     }
 
     /** Whether there is room for a leader's append. If so, its size is counted from now on. */
-    public boolean admitsAppend(Message append) {
+    public boolean tryAdmitAppend(Message append) {
         forgetApplied();
         if (bytes + arrivingBytes >= quota.limitBytes()
                 && !append.entries().isEmpty()
@@ -95,8 +97,8 @@ public final class ApplyBacklog {
         return node.appliedIndex() < node.committedIndex();
     }
 
-    /** Records raft's message to the log writer. */
-    public void appended(Message storageAppend) {
+    /** Counts the entries in a message that raft has passed to the log writer. */
+    public void onStorageAppend(Message storageAppend) {
         List<Entry> entries = storageAppend.entries();
         if (storageAppend.snapshot() != null) {
             // A snapshot replaces all entries.
@@ -129,7 +131,7 @@ public final class ApplyBacklog {
      * The backlog's size after the last turn. It is only updated if other stores share the memory.
      * Any thread.
      */
-    public long sharedBytes() {
+    public long publishedBytes() {
         return publishedBytes;
     }
 

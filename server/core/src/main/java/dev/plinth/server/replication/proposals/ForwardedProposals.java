@@ -23,15 +23,16 @@ import java.util.function.Predicate;
  * Plinth limits what it forwards ({@link ForwardingWindow}), which keeps this queue from filling
  * up. One that runs etcd has no such limit.
  *
- * <p>Only the raft loop uses this, except for {@link #dropped}.
+ * <p>Only the raft loop uses this, except for {@link #droppedEntries}.
  */
 public final class ForwardedProposals {
     /** This many bytes of forwarded proposals make a full batch. */
     private static final long BATCH_BYTES = 1 << 20;
 
     /**
-     * A member that does not lead passes on only recent proposals. They may wait again at the
-     * leader, and their clients may have timed out and written something else by then.
+     * A member that is not the leader passes on only proposals that have waited for less than this.
+     * They may wait again at the leader, and their clients may have timed out and written something
+     * else by then.
      */
     private static final long PASS_ON_NANOS_MAX = 1_000_000_000L;
 
@@ -42,20 +43,22 @@ public final class ForwardedProposals {
     private final RawNode node;
     private final Predicate<Message> fitsIntoLog;
     private final long waitNanosMax;
-    private final Consumer<Message> raft;
+    private final Consumer<Message> passToRaft;
     private final MemoryQuota quota;
     private final Log log;
     private final Deque<Forwarded> queue = new ArrayDeque<>();
-    private final AtomicLong dropped = new AtomicLong();
-    private int entries;
-    private long bytes;
+    private final AtomicLong droppedEntries = new AtomicLong();
+    private int queuedEntries;
+    private long queuedBytes;
+
+    /** A copy of {@link #queuedBytes} for other threads. */
     private volatile long publishedBytes;
 
     /** The term in which the queue was last cleared of proposals for other terms. */
     private long checkedTerm;
 
     // The drops since the last warning.
-    private long unreported;
+    private long unreportedDrops;
     private String lastReason = "";
     private long warnedNanos;
     private boolean hasWarned;
@@ -65,22 +68,22 @@ public final class ForwardedProposals {
      *
      * @param fitsIntoLog whether the log has room for a proposal; if it returns true, the proposal
      *     is passed to raft next
-     * @param raft passes a message to the node
+     * @param passToRaft passes a message to the node
      * @param quota further proposals are dropped while the waiting ones fill this quota
      * @param waitNanosMax how long a proposal may wait at a leader before it is dropped
      */
     public ForwardedProposals(
             RawNode node,
             Predicate<Message> fitsIntoLog,
-            Consumer<Message> raft,
+            Consumer<Message> passToRaft,
             MemoryQuota quota,
             long waitNanosMax,
             Log log) {
         this.node = node;
         this.fitsIntoLog = fitsIntoLog;
         this.waitNanosMax = waitNanosMax;
-        this.raft = raft;
-        this.quota = quota.withUsage(() -> publishedBytes);
+        this.passToRaft = passToRaft;
+        this.quota = quota.setUsageSource(() -> publishedBytes);
         this.log = log;
     }
 
@@ -94,9 +97,9 @@ public final class ForwardedProposals {
             return;
         }
         queue.add(new Forwarded(proposal, dataBytes, receivedNanos));
-        entries += proposal.entries().size();
-        bytes += dataBytes;
-        publish();
+        queuedEntries += proposal.entries().size();
+        queuedBytes += dataBytes;
+        publishSize();
     }
 
     /**
@@ -107,7 +110,7 @@ public final class ForwardedProposals {
         return proposal.term() != 0 && proposal.term() != node.term();
     }
 
-    private void discardOfOtherTerms() {
+    private void discardProposalsOfOtherTerms() {
         for (int left = queue.size(); left > 0; left--) {
             if (isOfOtherTerm(queue.element().message())) {
                 var _ = take();
@@ -118,27 +121,27 @@ public final class ForwardedProposals {
     }
 
     /** Reports the queue's size to the quota, which other threads read. */
-    private void publish() {
-        publishedBytes = bytes;
+    private void publishSize() {
+        publishedBytes = queuedBytes;
         quota.refresh();
     }
 
     private boolean isFull() {
-        return bytes >= quota.limitBytes();
+        return queuedBytes >= quota.limitBytes();
     }
 
-    public int entries() {
-        return entries;
+    public int queuedEntries() {
+        return queuedEntries;
     }
 
     /** Whether enough data is waiting to fill a batch. */
     public boolean hasFullBatch() {
-        return bytes >= BATCH_BYTES;
+        return queuedBytes >= BATCH_BYTES;
     }
 
     /** How many entries were dropped so far. Any thread. */
-    public long dropped() {
-        return dropped.get();
+    public long droppedEntries() {
+        return droppedEntries.get();
     }
 
     /**
@@ -153,45 +156,46 @@ public final class ForwardedProposals {
         int before = queue.size();
         if (checkedTerm != node.term()) {
             checkedTerm = node.term();
-            discardOfOtherTerms();
+            discardProposalsOfOtherTerms();
         }
-        dropLate(nowNanos, isLeader);
+        dropExpired(nowNanos, isLeader);
         if (node.takesProposals() && isLeader) {
-            append();
+            appendInBatches();
         } else if (node.takesProposals()) {
             // On a follower, raft forwards them to the leader.
             while (!queue.isEmpty()) {
-                raft.accept(take());
+                passToRaft.accept(take());
             }
         }
-        publish();
+        publishSize();
         return before - queue.size();
     }
 
-    /** Joins the proposals, so that each follower gets few appends. */
-    private void append() {
+    /** Joins the proposals into batches, so that each follower gets few append messages. */
+    private void appendInBatches() {
         while (!queue.isEmpty()) {
             long from = queue.element().message().from();
-            long bytesBefore = bytes;
+            long bytesBefore = queuedBytes;
             List<Entry> batch = new ArrayList<>();
             while (!queue.isEmpty()
-                    && bytesBefore - bytes < BATCH_BYTES
+                    && bytesBefore - queuedBytes < BATCH_BYTES
                     && fitsIntoLog.test(queue.element().message())) {
                 batch.addAll(take().entries());
             }
             if (batch.isEmpty()) {
                 return;
             }
-            raft.accept(Message.of(MessageType.PROP).from(from).entries(batch).build());
+            passToRaft.accept(Message.of(MessageType.PROP).from(from).entries(batch).build());
         }
     }
 
-    private void dropLate(long nowNanos, boolean isLeader) {
+    private void dropExpired(long nowNanos, boolean isLeader) {
         long nanosMax = isLeader ? waitNanosMax : PASS_ON_NANOS_MAX;
         while (!queue.isEmpty() && nowNanos - queue.element().receivedNanos() >= nanosMax) {
             Message late = take();
             if (!isLeader && late.term() != 0) {
-                // Its sender proposes it again under the next leader.
+                // The proposal is bound to a term, so its sender proposes it again under the next
+                // leader. It does not count as dropped.
                 continue;
             }
             drop(
@@ -204,27 +208,27 @@ public final class ForwardedProposals {
 
     private Message take() {
         Forwarded first = queue.remove();
-        entries -= first.message().entries().size();
-        bytes -= first.bytes();
+        queuedEntries -= first.message().entries().size();
+        queuedBytes -= first.bytes();
         return first.message();
     }
 
     private void drop(Message proposal, String reason) {
-        dropped.addAndGet(proposal.entries().size());
-        unreported += proposal.entries().size();
+        droppedEntries.addAndGet(proposal.entries().size());
+        unreportedDrops += proposal.entries().size();
         lastReason = reason;
     }
 
     /** Logs the latest drops, at most once a second. */
     public void tick(long nowNanos) {
-        if (unreported > 0 && (!hasWarned || nowNanos - warnedNanos >= WARNING_PAUSE_NANOS)) {
+        if (unreportedDrops > 0 && (!hasWarned || nowNanos - warnedNanos >= WARNING_PAUSE_NANOS)) {
             log.warn(
                     "dropped writes that other members forwarded; their clients will time out",
                     "count",
-                    unreported,
+                    unreportedDrops,
                     "reason",
                     lastReason);
-            unreported = 0;
+            unreportedDrops = 0;
             warnedNanos = nowNanos;
             hasWarned = true;
         }

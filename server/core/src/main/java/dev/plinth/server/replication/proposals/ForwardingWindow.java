@@ -7,15 +7,15 @@ import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 
 /**
- * Limits how much a follower has forwarded to its leader without a result. So a burst waits on the
- * member whose clients sent it, which can slow them down. The leader cannot slow them down: it
- * would have to stop reading the stream that also brings the follower's confirmations. Only for the
- * raft loop.
+ * Limits the bytes of the proposals that a follower has forwarded to its leader, and that have no
+ * result yet. So a burst of writes waits on the follower, which can slow its clients down. The
+ * leader cannot do that: it would have to stop reading the stream that also brings the follower's
+ * acknowledgements. Only for the raft loop.
  */
 public final class ForwardingWindow {
     /**
-     * How long a batch counts at most. Proposals that a broken connection has lost must not hold up
-     * others until they time out.
+     * The longest time for which a batch takes up room in the window. If a broken connection has
+     * lost it, later proposals must not have to wait for its timeout.
      */
     private static final long COUNTED_NANOS_MAX = 2_000_000_000L;
 
@@ -42,24 +42,25 @@ public final class ForwardingWindow {
     }
 
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
-    public long room(RawNode node, long nowNanos) {
+    public long roomBytes(RawNode node, long nowNanos) {
         isFollower = !node.isLeader();
         // A new term empties the window, because the new leader has not received the old batches.
         boolean isNewTerm = term != node.term();
         term = node.term();
-        while (!batches.isEmpty() && (isNewTerm || isOver(batches.element(), nowNanos))) {
+        while (!batches.isEmpty()
+                && (isNewTerm || isAnsweredOrExpired(batches.element(), nowNanos))) {
             bytes -= batches.remove().bytes();
         }
         return isFollower ? bytesMax.getAsLong() - bytes : Long.MAX_VALUE;
     }
 
-    private boolean isOver(Batch batch, long nowNanos) {
+    private boolean isAnsweredOrExpired(Batch batch, long nowNanos) {
         return nowNanos - batch.sentNanos() >= COUNTED_NANOS_MAX
                 || !isWaiting.test(batch.lastRequestId());
     }
 
     /**
-     * Counts a batch that was just proposed, if the preceding call of {@link #room} found this
+     * Counts a batch that was just proposed, if the preceding call of {@link #roomBytes} found this
      * member to be a follower.
      */
     public void proposed(long lastRequestId, long batchBytes, long nowNanos) {

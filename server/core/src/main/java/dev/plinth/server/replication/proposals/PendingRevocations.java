@@ -14,7 +14,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * have acknowledged such a revocation to its client, so the leader must not renew that lease.
  * Renewals of other leases need not wait.
  *
- * <p>Only the raft loop changes this. It costs one comparison per entry.
+ * <p>Only the raft loop updates this object. An entry that is no revocation costs it just one
+ * comparison.
  */
 public final class PendingRevocations {
     /**

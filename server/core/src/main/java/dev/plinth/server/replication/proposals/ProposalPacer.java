@@ -1,16 +1,19 @@
 package dev.plinth.server.replication.proposals;
 
-import dev.plinth.server.replication.reads.ShortestRound;
+import dev.plinth.server.replication.reads.ShortestRoundTrip;
 
 /**
  * Decides how long a busy leader collects proposals before it appends them as one batch.
  *
  * <p>On each member, a batch costs messages, thread switches and a sync, which is many times the
  * cost of one entry. If cores or disks are scarce, small batches only wait for each other. If they
- * are not, collecting only adds latency. To tell the difference, we time rounds, from the append of
- * a batch until it is applied. The shortest recent round is what network and disks need. Whatever
- * other rounds take beyond it is queueing time, and the gap between batches grows with that time.
- * So a long distance between the members alone causes no gap.
+ * are not, collecting only adds latency.
+ *
+ * <p>To tell the two cases apart, we measure <em>rounds</em>: the time from the append of a batch
+ * until it is applied. The shortest recent round shows how long network and disks need. Any extra
+ * time in other rounds is queueing time. The <em>gap</em>, for which the leader waits between two
+ * batches, grows with the queueing time. So a long distance between the members alone causes no
+ * gap.
  *
  * <p>Only the raft loop uses this.
  */
@@ -23,7 +26,9 @@ public final class ProposalPacer {
 
     public static final long GAP_NANOS_MAX = 4_000_000;
 
-    /** How many rounds make one period of {@link ShortestRound}, which forgets older periods. */
+    /**
+     * How many rounds make one period of {@link ShortestRoundTrip}, which forgets older periods.
+     */
     static final int ROUNDS_PER_PERIOD = 1024;
 
     /**
@@ -37,7 +42,7 @@ public final class ProposalPacer {
 
     private static final long NONE = 0;
 
-    private long appendedNanos;
+    private long lastAppendNanos;
     private long gapNanos;
 
     /**
@@ -47,11 +52,11 @@ public final class ProposalPacer {
     private long timedIndex = NONE;
 
     private long timedSinceNanos;
-    private final ShortestRound shortest = new ShortestRound(ROUNDS_PER_PERIOD);
+    private final ShortestRoundTrip shortestRound = new ShortestRoundTrip(ROUNDS_PER_PERIOD);
 
     /** Records that a batch which ends with this entry has entered the log. */
     public void appended(long lastIndex, long nowNanos) {
-        appendedNanos = nowNanos;
+        lastAppendNanos = nowNanos;
         if (timedIndex == NONE) {
             timedIndex = lastIndex;
             timedSinceNanos = nowNanos;
@@ -65,8 +70,8 @@ public final class ProposalPacer {
         }
         timedIndex = NONE;
         long round = nowNanos - timedSinceNanos;
-        shortest.add(round);
-        long queueing = round - shortest.nanos();
+        shortestRound.add(round);
+        long queueing = round - shortestRound.nanos();
         gapNanos += (Math.min(GAP_NANOS_MAX, GAP_PER_QUEUEING * queueing) - gapNanos) / SMOOTHING;
     }
 
@@ -80,6 +85,6 @@ public final class ProposalPacer {
         if (waiting == 0 || waiting >= FULL_BATCH_ENTRIES || unapplied < BUSY_ENTRIES) {
             return 0;
         }
-        return Math.max(0, gapNanos - (nowNanos - appendedNanos));
+        return Math.max(0, gapNanos - (nowNanos - lastAppendNanos));
     }
 }

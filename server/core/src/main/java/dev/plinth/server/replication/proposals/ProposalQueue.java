@@ -35,11 +35,11 @@ public final class ProposalQueue {
     private static final long APPEND_BYTES_MAX = 4L << 20;
 
     /**
-     * A follower has at most its quota divided by this on the way to the leader. The leader has the
-     * whole quota for forwarded proposals, which is enough for four followers, even if each exceeds
-     * its window with its last entry.
+     * A follower's <em>window</em>, the bytes that it may have on the way to the leader, is an
+     * eighth of its quota. The leader accepts a whole quota of forwarded proposals. That is enough
+     * for four followers, even if each exceeds its window with its last entry.
      */
-    private static final int WINDOW_PARTS = 8;
+    private static final int WINDOW_QUOTA_DIVISOR = 8;
 
     private final WaitRegistry waiters;
     private final ForwardingWindow window;
@@ -51,22 +51,23 @@ public final class ProposalQueue {
     /** Size of the queued entries. Briefly wrong while one is being added. */
     private final AtomicLong waitingBytes = new AtomicLong();
 
-    private final List<Entry> entries = new ArrayList<>();
-    private final List<Proposal> appending = new ArrayList<>();
+    private final List<Entry> batchEntries = new ArrayList<>();
+    private final List<Proposal> batchProposals = new ArrayList<>();
 
     /**
      * Creates an empty queue.
      *
      * @param isRemoved whether this member was removed from the cluster
-     * @param quota new proposals are refused while the waiting ones take the quota's total bytes.
-     *     That limit is needed because proposals stay here after their callers have timed out, if
-     *     the disk of a sole member hangs
+     * @param quota its total limits the size of the waiting proposals. The limit is needed if the
+     *     disk of a sole member hangs, because proposals then stay here after their callers have
+     *     timed out
      */
     public ProposalQueue(
             WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, MemoryQuota quota) {
         this.waiters = waiters;
         this.window =
-                new ForwardingWindow(waiters::isWaiting, () -> quota.limitBytes() / WINDOW_PARTS);
+                new ForwardingWindow(
+                        waiters::isWaiting, () -> quota.limitBytes() / WINDOW_QUOTA_DIVISOR);
         this.isRemoved = isRemoved;
         this.clock = clock;
         // The limit is the total of the process, not this store's share: the budget for requests
@@ -124,7 +125,7 @@ public final class ProposalQueue {
      * Removes the oldest proposals whose callers no longer wait. Call this after timing out
      * callers.
      */
-    public void forgetLate() {
+    public void dropAbandoned() {
         Proposal oldest = queue.peek();
         while (oldest != null && !waiters.isWaiting(oldest.requestId())) {
             var _ = queue.poll();
@@ -137,80 +138,82 @@ public final class ProposalQueue {
      * Passes the waiting proposals, up to a limit, to raft, normally as one append. Returns how
      * many have left the queue, including those that were too late.
      */
-    public int append(RawNode node, long roomBytes) {
+    public int passToRaft(RawNode node, long roomBytes) {
         if (queue.isEmpty() || !node.takesProposals()) {
             return 0;
         }
         long nowNanos = clock.monotonicNanos();
         long bytesMax =
-                Math.min(Math.min(roomBytes, APPEND_BYTES_MAX), window.room(node, nowNanos));
-        long bytes = 0;
+                Math.min(Math.min(roomBytes, APPEND_BYTES_MAX), window.roomBytes(node, nowNanos));
+        long proposedBytes = 0;
         long takenBytes = 0;
         int taken = 0;
         long lastId = 0;
-        while (entries.size() < APPEND_ENTRIES_MAX && bytes < bytesMax) {
+        while (batchEntries.size() < APPEND_ENTRIES_MAX && proposedBytes < bytesMax) {
             Proposal proposal = queue.poll();
             if (proposal == null) {
                 break;
             }
             taken++;
             takenBytes += proposal.entryLength();
-            if (mayEnter(proposal, node, nowNanos)) {
-                // Bound and unbound proposals cannot share a call of raft, so a change ends the
-                // batch.
-                if (!appending.isEmpty()
-                        && isBound(appending.getFirst(), node) != isBound(proposal, node)) {
-                    propose(node);
+            if (tryBeginAttempt(proposal, node, nowNanos)) {
+                // Raft takes bound and unbound proposals in separate calls, so end the batch if
+                // this one is of the other kind.
+                if (!batchProposals.isEmpty()
+                        && isBoundToTerm(batchProposals.getFirst(), node)
+                                != isBoundToTerm(proposal, node)) {
+                    proposeBatch(node);
                 }
                 lastId = proposal.requestId();
-                entries.add(
+                batchEntries.add(
                         node.proposal(
                                 proposal.entry(),
                                 /* offset= */ 0,
                                 proposal.entryLength(),
-                                /* position= */ entries.size()));
-                appending.add(proposal);
-                bytes += proposal.entryLength();
+                                /* position= */ batchEntries.size()));
+                batchProposals.add(proposal);
+                proposedBytes += proposal.entryLength();
             }
         }
         waitingBytes.addAndGet(-takenBytes);
-        if (!entries.isEmpty()) {
-            window.proposed(lastId, bytes, nowNanos);
-            propose(node);
+        if (!batchEntries.isEmpty()) {
+            window.proposed(lastId, proposedBytes, nowNanos);
+            proposeBatch(node);
         }
         return taken;
     }
 
     /** Whether a proposal is for the current term only. */
-    private static boolean isBound(Proposal proposal, RawNode node) {
+    private static boolean isBoundToTerm(Proposal proposal, RawNode node) {
         return proposal.isRepeatable() && node.canProposeInTerm();
     }
 
-    private void propose(RawNode node) {
+    private void proposeBatch(RawNode node) {
         try {
-            if (isBound(appending.getFirst(), node)) {
-                node.proposeInTerm(entries);
+            if (isBoundToTerm(batchProposals.getFirst(), node)) {
+                node.proposeInTerm(batchEntries);
             } else {
-                node.propose(entries);
+                node.propose(batchEntries);
             }
         } catch (RaftException e) {
             RefusedException reason =
                     isRemoved.getAsBoolean()
                             ? RefusedException.of(EtcdError.STOPPED)
-                            : RefusedException.unmapped(String.valueOf(e.getMessage()));
-            appending.forEach(proposal -> waiters.fail(proposal.requestId(), reason));
+                            : RefusedException.withUnknownStatus(String.valueOf(e.getMessage()));
+            batchProposals.forEach(proposal -> waiters.fail(proposal.requestId(), reason));
         }
-        entries.clear();
-        appending.clear();
+        batchEntries.clear();
+        batchProposals.clear();
     }
 
     /**
-     * Whether a proposal may enter the log. If not, this fails it, unless it is too late: then the
-     * next tick tells its caller why.
+     * Returns whether a proposal may enter the log now. If not, this fails the proposal. The
+     * exception is one whose deadline has passed: the next tick fails it with the right timeout
+     * error.
      */
-    private boolean mayEnter(Proposal proposal, RawNode node, long nowNanos) {
+    private boolean tryBeginAttempt(Proposal proposal, RawNode node, long nowNanos) {
         long id = proposal.requestId();
-        long boundTo = isBound(proposal, node) ? node.term() : WaitRegistry.ANY_TERM;
+        long boundTo = isBoundToTerm(proposal, node) ? node.term() : WaitRegistry.ANY_TERM;
         if (!waiters.beginAttempt(id, boundTo, nowNanos)) {
             return false;
         }
@@ -218,7 +221,7 @@ public final class ProposalQueue {
             waiters.fail(id, RefusedException.of(EtcdError.REQUEST_CANCELED));
             return false;
         }
-        long term = proposal.leadersTerm();
+        long term = proposal.requiredLeaderTerm();
         // Ask raft itself, because the published status lags behind the end of a leadership.
         if (term != 0 && !(node.isLeader() && node.term() == term)) {
             waiters.fail(id, RefusedException.of(EtcdError.NOT_LEADER));

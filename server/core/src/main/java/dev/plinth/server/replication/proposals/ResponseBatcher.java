@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * transaction.
  *
  * <p>A waiter stays registered while its result is held, so its deadline and a shutdown still reach
- * it. Only for the apply loop, which calls {@link #release} at the end of each batch and before an
- * entry that may be slow. For entries that are slow unexpectedly, there is {@link
- * #releaseFromOutside}.
+ * it. The apply loop calls {@link #releaseHeldResults} at the end of each batch and before an entry
+ * that may be slow. If an entry is unexpectedly slow, another thread calls {@link
+ * #releaseFromOtherThread}. All other methods are only for the apply loop.
  */
 public final class ResponseBatcher implements Waiters {
     static final int GROUP_MAX = 64;
@@ -25,8 +25,8 @@ public final class ResponseBatcher implements Waiters {
     private final long[] ids = new long[GROUP_MAX];
 
     /**
-     * The held results. The apply loop and {@link #releaseFromOutside} may both complete the same
-     * waiter, and only the first call reaches it.
+     * The held results. The apply loop and {@link #releaseFromOtherThread} may both complete the
+     * same waiter, and only the first call reaches it.
      */
     private final AtomicReferenceArray<@Nullable ApplyResult> results =
             new AtomicReferenceArray<>(GROUP_MAX);
@@ -44,13 +44,13 @@ public final class ResponseBatcher implements Waiters {
     }
 
     @Override
-    public boolean mayReturn(long requestId, long bytes) {
-        return waiters.mayReturn(requestId, bytes);
+    public boolean hasMemoryForResponse(long requestId, long bytes) {
+        return waiters.hasMemoryForResponse(requestId, bytes);
     }
 
     @Override
     public void complete(long requestId, ApplyResult result) {
-        release();
+        releaseHeldResults();
         waiters.complete(requestId, result);
     }
 
@@ -62,12 +62,12 @@ public final class ResponseBatcher implements Waiters {
         ids[count] = requestId;
         results.setRelease(count++, result);
         if (count == GROUP_MAX || startNanos - firstStartNanos >= HOLD_NANOS_MAX) {
-            release();
+            releaseHeldResults();
         }
     }
 
     @Override
-    public void release() {
+    public void releaseHeldResults() {
         for (int i = 0; i < count; i++) {
             ApplyResult result = results.getAndSet(i, null);
             if (result != null) {
@@ -78,7 +78,7 @@ public final class ResponseBatcher implements Waiters {
     }
 
     /** Completes the held waiters while the apply loop is busy with a later entry. Any thread. */
-    public void releaseFromOutside() {
+    public void releaseFromOtherThread() {
         for (int i = 0; i < GROUP_MAX; i++) {
             ApplyResult result = results.get(i);
             long id = ids[i];
@@ -86,9 +86,9 @@ public final class ResponseBatcher implements Waiters {
             // the id was read: each entry has its own result object, so if that is still there, the
             // id belongs to it.
             if (result != null && results.compareAndSet(i, result, result)) {
-                // Complete before clearing the slot. When the apply loop has released all results
-                // that it finds, no waiter of an
-                // applied entry may be left, or the entry would be proposed again.
+                // Complete the waiter before clearing the slot. Otherwise, the apply loop could
+                // find the slot empty while the waiter is still registered, take the proposal for
+                // lost, and propose it again.
                 waiters.complete(id, result);
                 var _ = results.compareAndSet(i, result, null);
             }

@@ -51,31 +51,31 @@ public final class WaitRegistry implements Waiters {
     public boolean isWaiting(long requestId) {
         Stripe stripe = stripe(requestId);
         synchronized (stripe) {
-            return stripe.find(requestId) >= 0;
+            return stripe.findSlot(requestId) >= 0;
         }
     }
 
     @Override
-    public boolean mayReturn(long requestId, long bytes) {
+    public boolean hasMemoryForResponse(long requestId, long bytes) {
         Stripe stripe = stripe(requestId);
         Proposal waiting;
         synchronized (stripe) {
-            int at = stripe.find(requestId);
+            int at = stripe.findSlot(requestId);
             waiting = at < 0 ? null : stripe.table[at];
         }
-        return waiting != null && waiting.mayReturn(bytes);
+        return waiting != null && waiting.hasMemoryForResponse(bytes);
     }
 
     /**
-     * Notes that a proposal is about to be passed to raft. Returns false if it must not be, because
-     * it no longer waits or its deadline has passed.
+     * Notes that a proposal is about to be passed to raft. Returns false if the proposal no longer
+     * waits or its deadline has passed; the caller must then not propose it.
      *
      * @param term the only term in which it can enter the log, or {@link #ANY_TERM}
      */
     boolean beginAttempt(long requestId, long term, long nowNanos) {
         Stripe stripe = stripe(requestId);
         synchronized (stripe) {
-            int at = stripe.find(requestId);
+            int at = stripe.findSlot(requestId);
             if (at < 0 || stripe.deadlines[at] - nowNanos <= 0) {
                 return false;
             }
@@ -89,14 +89,14 @@ public final class WaitRegistry implements Waiters {
      * oldest first. They go on waiting.
      */
     List<Proposal> endAttemptsBefore(long term) {
-        List<Started> ended = new ArrayList<>();
+        List<TimedProposal> ended = new ArrayList<>();
         for (Stripe stripe : stripes) {
             synchronized (stripe) {
                 stripe.endAttemptsBefore(term, ended);
             }
         }
-        ended.sort(Comparator.comparingLong(Started::startNanos));
-        return ended.stream().map(Started::proposal).toList();
+        ended.sort(Comparator.comparingLong(TimedProposal::startNanos));
+        return ended.stream().map(TimedProposal::proposal).toList();
     }
 
     @Override
@@ -120,13 +120,13 @@ public final class WaitRegistry implements Waiters {
      * creates the error for each, from the proposal's start time.
      */
     public int expire(long nowNanos, LongFunction<RefusedException> reason) {
-        List<Started> late = new ArrayList<>();
+        List<TimedProposal> late = new ArrayList<>();
         for (Stripe stripe : stripes) {
             synchronized (stripe) {
-                stripe.takeLate(nowNanos, late);
+                stripe.takeExpired(nowNanos, late);
             }
         }
-        for (Started waiting : late) {
+        for (TimedProposal waiting : late) {
             waiting.proposal().failed(reason.apply(waiting.startNanos()));
         }
         return late.size();
@@ -174,7 +174,7 @@ public final class WaitRegistry implements Waiters {
         return stripes[(int) requestId & (STRIPES - 1)];
     }
 
-    private record Started(Proposal proposal, long startNanos) {}
+    private record TimedProposal(Proposal proposal, long startNanos) {}
 
     /** A hash table with linear probing and backward-shift deletion, at most half full. */
     private static final class Stripe {
@@ -184,8 +184,8 @@ public final class WaitRegistry implements Waiters {
         private long[] terms = new long[table.length];
         private int count;
 
-        int find(long id) {
-            int at = home(id);
+        int findSlot(long id) {
+            int at = homeSlot(id);
             while (true) {
                 Proposal there = table[at];
                 if (there == null) {
@@ -202,7 +202,7 @@ public final class WaitRegistry implements Waiters {
             if (2 * (count + 1) > table.length) {
                 resize(2 * table.length);
             }
-            int at = home(proposal.requestId());
+            int at = homeSlot(proposal.requestId());
             while (table[at] != null) {
                 at = (at + 1) & (table.length - 1);
             }
@@ -214,7 +214,7 @@ public final class WaitRegistry implements Waiters {
         }
 
         @Nullable Proposal remove(long id) {
-            int at = find(id);
+            int at = findSlot(id);
             if (at < 0) {
                 return null;
             }
@@ -223,12 +223,12 @@ public final class WaitRegistry implements Waiters {
             int mask = table.length - 1;
             int hole = at;
             int next = (hole + 1) & mask;
-            for (Proposal moved = table[next]; moved != null; moved = table[next]) {
-                int wanted = home(moved.requestId());
+            for (Proposal candidate = table[next]; candidate != null; candidate = table[next]) {
+                int home = homeSlot(candidate.requestId());
                 // A search for this entry begins at its home slot, so it may only move to a hole
                 // between that slot and its current one.
-                if (((next - wanted) & mask) >= ((next - hole) & mask)) {
-                    table[hole] = moved;
+                if (((next - home) & mask) >= ((next - hole) & mask)) {
+                    table[hole] = candidate;
                     starts[hole] = starts[next];
                     deadlines[hole] = deadlines[next];
                     terms[hole] = terms[next];
@@ -241,12 +241,12 @@ public final class WaitRegistry implements Waiters {
         }
 
         /** Moves the proposals whose deadline has passed to {@code late}. */
-        void takeLate(long nowNanos, List<Started> late) {
+        void takeExpired(long nowNanos, List<TimedProposal> late) {
             int before = late.size();
             for (int i = 0; count > 0 && i < table.length; i++) {
                 Proposal waiting = table[i];
                 if (waiting != null && deadlines[i] - nowNanos <= 0) {
-                    late.add(new Started(waiting, starts[i]));
+                    late.add(new TimedProposal(waiting, starts[i]));
                 }
             }
             for (int i = before; i < late.size(); i++) {
@@ -257,12 +257,12 @@ public final class WaitRegistry implements Waiters {
         /**
          * Ends the attempts bound to an earlier term, and adds their proposals to {@code ended}.
          */
-        void endAttemptsBefore(long term, List<Started> ended) {
+        void endAttemptsBefore(long term, List<TimedProposal> ended) {
             for (int i = 0; count > 0 && i < table.length; i++) {
                 Proposal waiting = table[i];
                 if (waiting != null && terms[i] != ANY_TERM && terms[i] < term) {
                     terms[i] = ANY_TERM;
-                    ended.add(new Started(waiting, starts[i]));
+                    ended.add(new TimedProposal(waiting, starts[i]));
                 }
             }
         }
@@ -300,7 +300,7 @@ public final class WaitRegistry implements Waiters {
          * Where the search for an id begins. Spreads the ids, of which many only differ in a few
          * bits.
          */
-        private int home(long id) {
+        private int homeSlot(long id) {
             long mixed = id * 0x9E3779B97F4A7C15L;
             return (int) (mixed >>> 40) & (table.length - 1);
         }

@@ -24,16 +24,16 @@ import org.jspecify.annotations.Nullable;
  * arrived before a request was sent form a round. If a request gets no response, we repeat it with
  * a new id, and any response confirms the round.
  *
- * <p>A response contains what was committed at some time after its request was sent. So it confirms
- * its own round and earlier ones, and no later one. Ids expire with their round, so a delayed or
- * duplicated response matches nothing. We also ignore a response from another term than its
- * request, and one with an index lower than what this member knew to be committed when the round
- * began.
+ * <p>A response has the commit index of some moment after its request was sent. So it confirms its
+ * own round and earlier ones, but no later one. Ids expire with their round, so a delayed or
+ * duplicated response matches nothing. We also ignore a response if its term differs from its
+ * request's, or if its index is below this member's commit index at the start of the round.
  *
  * <p>Rounds overlap, so that a caller need not wait for the end of the previous round before its
- * own begins. Their starts keep a gap, because each round costs messages. The shortest recent round
- * shows how far apart the members are. If it is shorter than the minimum gap, only one round runs
- * at a time, because a slow round then only means that the members are busy.
+ * own begins. There is a minimum gap between their starts, because each round costs messages. The
+ * shortest recent round shows how far apart the members are. If that round is shorter than the
+ * minimum gap, only one round runs at a time: the members are close, so a slow round only means
+ * that they are busy.
  *
  * <p>Only the raft loop uses this, except where a method says so.
  */
@@ -42,22 +42,27 @@ final class ReadIndexRounds {
     static final long GAP_NANOS_MIN = 500_000;
     static final long RETRY_NANOS = 500_000_000L;
 
-    /** Between distant members, the gap is the duration of a round divided by this. */
+    /**
+     * Between distant members, the minimum gap between the starts of rounds is the shortest round's
+     * duration divided by this.
+     */
     private static final int GAPS_PER_ROUND = 16;
 
-    /** How many rounds make one period of {@link ShortestRound}, which forgets older periods. */
+    /**
+     * How many rounds make one period of {@link ShortestRoundTrip}, which forgets older periods.
+     */
     static final int ROUNDS_PER_PERIOD = 256;
 
     private static final int WAITING_MAX = 1 << 15;
 
-    private record Reader(BarrierCallback barrier, long deadlineNanos) {}
+    private record Caller(BarrierCallback barrier, long deadlineNanos) {}
 
     /** Says that at the time {@code nanos}, no term later than {@code term} had a leader. */
     private record Confirmation(long term, long nanos) {}
 
     /** Callers that wait for the same response. Once the round has an id, no more can join. */
     private static final class Round {
-        final List<Reader> readers = new ArrayList<>();
+        final List<Caller> callers = new ArrayList<>();
 
         /** The ids of the requests that were sent for this round in {@code askedTerm}. */
         final Set<Long> ids = new HashSet<>();
@@ -68,37 +73,37 @@ final class ReadIndexRounds {
         long askedNanos;
     }
 
-    private final Consumer<Bytes> raft;
+    private final Consumer<Bytes> sendRequest;
     private final RequestIds ids;
-    private final ReadIndexer.Applied applied;
-    private final SpanRing track;
+    private final ReadIndexer.AppliedIndexWaiter appliedWaiter;
+    private final SpanRing roundSpans;
     private final int inFlightMax;
-    private final MpscQueue<Reader> arriving = new MpscQueue<>(WAITING_MAX);
+    private final MpscQueue<Caller> callersWithoutRound = new MpscQueue<>(WAITING_MAX);
     private final LongAdder slowRounds = new LongAdder();
-    private final LongAdder failedReaders = new LongAdder();
+    private final LongAdder timedOutCallers = new LongAdder();
 
     /** The oldest first. */
     private final Deque<Round> inFlight = new ArrayDeque<>();
 
-    private final ShortestRound shortest = new ShortestRound(ROUNDS_PER_PERIOD);
+    private final ShortestRoundTrip shortestRound = new ShortestRoundTrip(ROUNDS_PER_PERIOD);
     private volatile Confirmation confirmation = new Confirmation(/* term= */ 0, /* nanos= */ 0);
 
     /**
-     * @param raft sends a request with this context
-     * @param applied lets a confirmed caller wait until the confirmed index is applied
-     * @param track records the duration of each round
+     * @param sendRequest sends a request with this context
+     * @param appliedWaiter lets a confirmed caller wait until the confirmed index is applied
+     * @param roundSpans records the duration of each round
      * @param overlaps whether a round may begin before the previous one has ended
      */
     ReadIndexRounds(
-            Consumer<Bytes> raft,
+            Consumer<Bytes> sendRequest,
             RequestIds ids,
-            ReadIndexer.Applied applied,
-            SpanRing track,
+            ReadIndexer.AppliedIndexWaiter appliedWaiter,
+            SpanRing roundSpans,
             boolean overlaps) {
-        this.raft = raft;
+        this.sendRequest = sendRequest;
         this.ids = ids;
-        this.applied = applied;
-        this.track = track;
+        this.appliedWaiter = appliedWaiter;
+        this.roundSpans = roundSpans;
         this.inFlightMax = overlaps ? IN_FLIGHT_MAX : 1;
     }
 
@@ -110,7 +115,7 @@ final class ReadIndexRounds {
 
     /** Adds a caller to the next round, or fails it if too many are waiting. Any thread. */
     void add(BarrierCallback barrier, long deadlineNanos) {
-        if (!arriving.offer(new Reader(barrier, deadlineNanos))) {
+        if (!callersWithoutRound.offer(new Caller(barrier, deadlineNanos))) {
             barrier.failed(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         }
     }
@@ -121,12 +126,12 @@ final class ReadIndexRounds {
     }
 
     /** How many callers have timed out without a response. Any thread. */
-    long failedReaders() {
-        return failedReaders.sum();
+    long timedOutCallers() {
+        return timedOutCallers.sum();
     }
 
     boolean hasCallers() {
-        return !inFlight.isEmpty() || !arriving.isEmpty();
+        return !inFlight.isEmpty() || !callersWithoutRound.isEmpty();
     }
 
     /**
@@ -134,16 +139,16 @@ final class ReadIndexRounds {
      * there are none, or if a round in flight has to end first.
      */
     long delayNanos(long nowNanos) {
-        if (arriving.isEmpty()) {
+        if (callersWithoutRound.isEmpty()) {
             return Long.MAX_VALUE;
         }
         if (inFlight.isEmpty()) {
             return 0;
         }
-        if (inFlight.size() == inFlightMax || shortest.nanos() < GAP_NANOS_MIN) {
+        if (inFlight.size() == inFlightMax || shortestRound.nanos() < GAP_NANOS_MIN) {
             return Long.MAX_VALUE;
         }
-        long gap = Math.max(GAP_NANOS_MIN, shortest.nanos() / GAPS_PER_ROUND);
+        long gap = Math.max(GAP_NANOS_MIN, shortestRound.nanos() / GAPS_PER_ROUND);
         return Math.max(0, gap - (nowNanos - inFlight.getLast().begunNanos));
     }
 
@@ -158,13 +163,13 @@ final class ReadIndexRounds {
             repeat(term, nowNanos);
             return 1;
         }
-        Reader first = delayNanos(nowNanos) == 0 ? arriving.poll() : null;
+        Caller first = delayNanos(nowNanos) == 0 ? callersWithoutRound.poll() : null;
         if (first == null) {
             return 0;
         }
         Round next = new Round();
-        for (Reader reader = first; reader != null; reader = arriving.poll()) {
-            next.readers.add(reader);
+        for (Caller caller = first; caller != null; caller = callersWithoutRound.poll()) {
+            next.callers.add(caller);
         }
         next.committedIndex = committedIndex;
         next.begunNanos = nowNanos;
@@ -183,41 +188,41 @@ final class ReadIndexRounds {
             expire(round, nowNanos);
             round.askedNanos = nowNanos;
         }
-        inFlight.removeIf(round -> round.readers.isEmpty());
+        inFlight.removeIf(round -> round.callers.isEmpty());
         if (!inFlight.isEmpty()) {
             ask(inFlight.getLast(), term, nowNanos);
         }
     }
 
     /** Sends a request for the round, unless {@code term} is 0 because no leader is known. */
-    private void ask(Round asking, long term, long nowNanos) {
-        asking.askedNanos = nowNanos;
+    private void ask(Round round, long term, long nowNanos) {
+        round.askedNanos = nowNanos;
         if (term == 0) {
             return;
         }
-        if (asking.askedTerm != term) {
-            asking.askedTerm = term;
-            asking.ids.clear();
+        if (round.askedTerm != term) {
+            round.askedTerm = term;
+            round.ids.clear();
         }
         long id = ids.next();
-        asking.ids.add(id);
-        raft.accept(Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(id).array()));
+        round.ids.add(id);
+        sendRequest.accept(Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(id).array()));
     }
 
     /** Handles a response from raft: ends the response's round and all earlier ones. */
-    void confirmed(ReadState state, long term, long nowNanos) {
+    void handleResponse(ReadState state, long term, long nowNanos) {
         Round last = roundOf(state, term);
         if (last == null) {
             return;
         }
         confirmation = new Confirmation(term, last.begunNanos);
-        track.add(state.index(), last.begunNanos, nowNanos);
-        shortest.add(nowNanos - last.begunNanos);
+        roundSpans.add(state.index(), last.begunNanos, nowNanos);
+        shortestRound.add(nowNanos - last.begunNanos);
         Round round;
         do {
             round = inFlight.removeFirst();
-            for (Reader reader : round.readers) {
-                applied.await(state.index(), reader.deadlineNanos(), reader.barrier());
+            for (Caller caller : round.callers) {
+                appliedWaiter.await(state.index(), caller.deadlineNanos(), caller.barrier());
             }
         } while (!round.equals(last));
     }
@@ -253,20 +258,20 @@ final class ReadIndexRounds {
                 round.askedNanos -= RETRY_NANOS;
                 inFlight.addLast(round);
             } else {
-                round.readers.forEach(reader -> reader.barrier().failed(changed));
+                round.callers.forEach(caller -> caller.barrier().failed(changed));
             }
         }
     }
 
     /** Fails the round's callers whose deadline has passed, and removes them from it. */
-    private void expire(Round late, long nowNanos) {
+    private void expire(Round round, long nowNanos) {
         RefusedException reason = RefusedException.of(EtcdError.TIMEOUT);
-        late.readers.removeIf(reader -> {
-            if (reader.deadlineNanos() - nowNanos > 0) {
+        round.callers.removeIf(caller -> {
+            if (caller.deadlineNanos() - nowNanos > 0) {
                 return false;
             }
-            failedReaders.increment();
-            reader.barrier().failed(reason);
+            timedOutCallers.increment();
+            caller.barrier().failed(reason);
             return true;
         });
     }

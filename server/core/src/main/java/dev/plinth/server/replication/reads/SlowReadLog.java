@@ -29,7 +29,7 @@ public final class SlowReadLog {
     }
 
     /** Logs how much the counters have grown since the last call. */
-    public void turn() {
+    public void logNewWarnings() {
         long slow = slowRounds.getAsLong() - slowBefore;
         long failed = failedReaders.getAsLong() - failedBefore;
         slowBefore += slow;

@@ -1,4 +1,4 @@
-/** The rounds in which a majority confirms linearizable reads and the leadership. */
+/** Asks a majority to confirm the leadership, in rounds, so that reads are linearizable. */
 @NullMarked
 package dev.plinth.server.replication.reads;
 

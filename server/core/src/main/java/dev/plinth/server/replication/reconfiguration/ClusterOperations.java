@@ -24,13 +24,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes the membership. First this member does checks that depend on connections and progress.
- * Then the change goes through the log. When applying it, every member checks it again, now only
- * against the current members, so that all come to the same result.
+ * Changes the membership, and transfers the leadership. For a change of the membership, this member
+ * first does checks that depend on connections and progress. Then the change goes through the log.
+ * When applying it, every member checks it again, but only against the member list, so that all
+ * come to the same result.
  */
 public final class ClusterOperations implements ClusterCalls {
     /** A learner can only become a voter if it has at least this fraction of the log. */
-    private static final double READY_SHARE = 0.9;
+    private static final double READY_LOG_FRACTION = 0.9;
 
     /** Asks the leader to promote a learner, if this member is not the leader. */
     public interface LeaderPromotions {
@@ -39,7 +40,7 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     /**
-     * Is told the result of each promotion that this member has handled as the leader. Any thread.
+     * Receives the result of each promotion that this member has handled as the leader. Any thread.
      */
     public interface PromotionListener {
         void promoted();
@@ -59,8 +60,8 @@ public final class ClusterOperations implements ClusterCalls {
     private final ConsensusMember member;
     private final Supplier<ClusterView> cluster;
     private final PeerTransport peers;
-    private final LeaderPromotions leader;
-    private final PromotionListener promotions;
+    private final LeaderPromotions leaderPromotions;
+    private final PromotionListener promotionListener;
     private final Settings settings;
 
     /** The raft groups of keyspaces, which may refuse a change. */
@@ -70,20 +71,20 @@ public final class ClusterOperations implements ClusterCalls {
      * @param member sends changes through the log
      * @param cluster the current members, as applied on this member
      * @param peers knows which members are connected
-     * @param leader asks the leader
+     * @param leaderPromotions asks the leader
      */
     public ClusterOperations(
             ConsensusMember member,
             Supplier<ClusterView> cluster,
             PeerTransport peers,
-            LeaderPromotions leader,
-            PromotionListener promotions,
+            LeaderPromotions leaderPromotions,
+            PromotionListener promotionListener,
             Settings settings) {
         this.member = member;
         this.cluster = cluster;
         this.peers = peers;
-        this.leader = leader;
-        this.promotions = promotions;
+        this.leaderPromotions = leaderPromotions;
+        this.promotionListener = promotionListener;
         this.settings = settings;
     }
 
@@ -98,38 +99,39 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     @Override
-    public CompletionStage<Added> add(List<String> peerUrls, boolean isLearner) {
+    public CompletionStage<AddResult> add(List<String> peerUrls, boolean isLearner) {
         List<String> urls = peerUrls.stream().sorted().toList();
         long id = MemberIds.ofAddedMember(urls, settings.clock().wallMillis() / 1000);
         return add(id, urls, isLearner);
     }
 
     @Override
-    public CompletionStage<Added> addLearner(long id, List<String> peerUrls) {
+    public CompletionStage<AddResult> addLearner(long id, List<String> peerUrls) {
         return add(id, peerUrls, /* isLearner= */ true);
     }
 
-    private CompletionStage<Added> add(long id, List<String> urls, boolean isLearner) {
+    private CompletionStage<AddResult> add(long id, List<String> urls, boolean isLearner) {
         ClusterMember added =
                 new ClusterMember(id, /* name= */ "", urls, /* clientUrls= */ List.of(), isLearner);
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
-        return checked(checks -> checks.checkAdd(isLearner))
+        return checkIfStrict(checks -> checks.checkAdd(isLearner))
                 .thenCompose(_ -> isLearner ? passed() : dependents.checkNewVoter())
-                .thenCompose(_ -> change(type, id, MemberJson.write(added)))
-                .thenApply(members -> new Added(added, members));
+                .thenCompose(_ -> proposeChange(type, id, MemberJson.write(added)))
+                .thenApply(members -> new AddResult(added, members));
     }
 
     @Override
     public CompletionStage<List<ClusterMember>> remove(long id) {
         // Removing the member from the keyspaces may take long, so the checks run before and after
         // that.
-        return checked(checks -> checks.checkRemove(id))
-                .thenCompose(_ -> dependents.remove(id, () -> removeNow(id)));
+        return checkIfStrict(checks -> checks.checkRemove(id))
+                .thenCompose(_ -> dependents.remove(id, () -> removeFromCluster(id)));
     }
 
-    private CompletionStage<List<ClusterMember>> removeNow(long id) {
-        return checked(checks -> checks.checkRemove(id))
-                .thenCompose(_ -> change(ConfChangeType.REMOVE_NODE, id, /* context= */ null));
+    private CompletionStage<List<ClusterMember>> removeFromCluster(long id) {
+        return checkIfStrict(checks -> checks.checkRemove(id))
+                .thenCompose(
+                        _ -> proposeChange(ConfChangeType.REMOVE_NODE, id, /* context= */ null));
     }
 
     @Override
@@ -142,7 +144,7 @@ public final class ClusterOperations implements ClusterCalls {
                         peerUrls,
                         /* clientUrls= */ List.of(),
                         /* isLearner= */ false);
-        return change(ConfChangeType.UPDATE_NODE, id, MemberJson.write(changed));
+        return proposeChange(ConfChangeType.UPDATE_NODE, id, MemberJson.write(changed));
     }
 
     @Override
@@ -153,18 +155,20 @@ public final class ClusterOperations implements ClusterCalls {
                     // The leader asks the keyspaces too, but its response cannot name those that
                     // refuse. So this member asks them first.
                     return reason.error() == EtcdError.NOT_LEADER
-                            ? askDependents(id).thenCompose(_ -> leader.promote(id, token))
+                            ? checkPromotionInKeyspaces(id)
+                                    .thenCompose(_ -> leaderPromotions.promote(id, token))
                             : CompletableFuture.failedStage(reason);
                 });
     }
 
     @Override
     public CompletionStage<List<ClusterMember>> promoteAsLeader(long id) {
-        CompletableFuture<Status> known = new CompletableFuture<>();
-        member.inspect(known::complete);
-        return known.thenCompose(status -> runAsStage(() -> checkReady(status, id)))
+        CompletableFuture<Status> raftStatus = new CompletableFuture<>();
+        member.inspect(raftStatus::complete);
+        return raftStatus
+                .thenCompose(status -> runAsStage(() -> checkLearnerReady(status, id)))
                 .thenCompose(_ -> makeVoter(id))
-                .whenComplete((_, failure) -> report(failure));
+                .whenComplete((_, failure) -> reportPromotion(failure));
     }
 
     @Override
@@ -173,17 +177,17 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     private CompletionStage<List<ClusterMember>> makeVoter(long id) {
-        return checked(ReconfigurationChecks::checkPromote)
-                .thenCompose(_ -> askDependents(id))
-                .thenCompose(
-                        _ -> change(ConfChangeType.ADD_NODE, id, MemberJson.writePromotion(id)));
+        return checkIfStrict(ReconfigurationChecks::checkPromote)
+                .thenCompose(_ -> checkPromotionInKeyspaces(id))
+                .thenCompose(_ ->
+                        proposeChange(ConfChangeType.ADD_NODE, id, MemberJson.writePromotion(id)));
     }
 
     /**
      * Asks the keyspaces whether a learner may be promoted. For any other id this passes, so that
      * applying the change returns the usual error.
      */
-    private CompletionStage<Void> askDependents(long learnerId) {
+    private CompletionStage<Void> checkPromotionInKeyspaces(long learnerId) {
         ClusterMember known = cluster.get().members().get(learnerId);
         return known != null && known.isLearner() ? dependents.checkPromotion(learnerId) : passed();
     }
@@ -192,18 +196,18 @@ public final class ClusterOperations implements ClusterCalls {
         return CompletableFuture.completedStage(null);
     }
 
-    private void report(@Nullable Throwable failure) {
+    private void reportPromotion(@Nullable Throwable failure) {
         if (failure == null) {
-            promotions.promoted();
+            promotionListener.promoted();
             return;
         }
         RefusedException reason = RefusedException.of(failure);
         if (reason.error() != EtcdError.NOT_LEADER) {
-            promotions.refused(reason);
+            promotionListener.refused(reason);
         }
     }
 
-    private static void checkReady(Status status, long id) throws RefusedException {
+    private static void checkLearnerReady(Status status, long id) throws RefusedException {
         ProgressStatus own = status.progress().get(status.id());
         // Only a leader tracks the members' progress.
         if (own == null) {
@@ -213,7 +217,7 @@ public final class ClusterOperations implements ClusterCalls {
         if (learner == null) {
             throw RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
         }
-        if (learner.match() < READY_SHARE * own.match()) {
+        if (learner.match() < READY_LOG_FRACTION * own.match()) {
             throw RefusedException.of(EtcdError.LEARNER_NOT_READY);
         }
     }
@@ -238,7 +242,7 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     /** Runs the check, unless the operator has disabled such checks. A refusal fails the stage. */
-    private CompletionStage<Void> checked(Check check) {
+    private CompletionStage<Void> checkIfStrict(Check check) {
         if (!settings.isStrict()) {
             return passed();
         }
@@ -265,7 +269,7 @@ public final class ClusterOperations implements ClusterCalls {
      *
      * @param context the member as JSON; null for a removal
      */
-    private CompletionStage<List<ClusterMember>> change(
+    private CompletionStage<List<ClusterMember>> proposeChange(
             ConfChangeType type, long id, @Nullable String context) {
         CompletableFuture<List<ClusterMember>> outcome = new CompletableFuture<>();
         // changeMembers() chooses the change's id.

@@ -9,32 +9,33 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Moves the leadership away from a member that may have wrong keys, because the leader is the
- * source of snapshots and backups.
+ * Moves the leadership away from a <em>suspect</em>: a member that may have wrong keys, according
+ * to the alarm CORRUPT. A suspect should not lead, because the leader is the source of snapshots
+ * and backups.
  *
- * <p>Such a member may still be elected, and it keeps leading as long as no other voter can take
- * over: without a leader, nobody could disarm the alarm or replace a member. Such a leader normally
- * hands over by itself. One that runs etcd or Plinth 0.4.0 does not, so after a while a voter whose
- * keys are not in doubt asks for the leadership.
+ * <p>A suspect may still be elected, and it keeps leading as long as no other voter can take over:
+ * without a leader, nobody could disarm the alarm or replace a member. A suspect leader normally
+ * hands over by itself. One that runs etcd or Plinth 0.4.0 does not, so after a while a voter that
+ * is not a suspect asks for the leadership.
  *
- * <p>A <em>suspect</em> is a member that the alarm CORRUPT says may have wrong keys. If most voters
- * are suspects, they do not give up the leadership, since the member that has accused them may be
- * the one with the wrong keys. They do not take the leadership from that member either.
+ * <p>If most voters are suspects, they do not give up the leadership, since the member that has
+ * accused them may be the one with the wrong keys. They do not take the leadership from that member
+ * either.
  *
  * <p>The pause between attempts grows, because a successor that is damaged hands the leadership
  * back.
  */
 public final class CorruptionHandover {
     /** The longest pause, in election timeouts. */
-    private static final int PAUSE_MAX = 32;
+    private static final int PAUSE_ELECTIONS_MAX = 32;
 
     /** For how many election timeouts a follower leaves the transfer to the leader. */
-    private static final int FOLLOWER_DELAY = 5;
+    private static final int FOLLOWER_DELAY_ELECTIONS = 5;
 
     private final ConsensusMember member;
     private final SuccessorFinder successorFinder;
     private final Clock clock;
-    private final long electionNanos;
+    private final long electionTimeoutNanos;
     private final Log log;
 
     /** When the present leader was first seen to be a suspect. */
@@ -44,7 +45,7 @@ public final class CorruptionHandover {
     private long suspectId;
 
     /** The earliest time for the next attempt. */
-    private long dueNanos;
+    private long nextAttemptNanos;
 
     private long pauseNanos;
     private volatile boolean hasLoggedNoSuccessor;
@@ -52,31 +53,34 @@ public final class CorruptionHandover {
     private volatile long lastSuccessor;
 
     public CorruptionHandover(
-            SuccessorFinder successorFinder, Clock clock, long electionNanos, Log log) {
+            SuccessorFinder successorFinder, Clock clock, long electionTimeoutNanos, Log log) {
         this.member = successorFinder.member();
         this.successorFinder = successorFinder;
         this.clock = clock;
-        this.electionNanos = electionNanos;
+        this.electionTimeoutNanos = electionTimeoutNanos;
         this.log = log;
-        this.dueNanos = clock.monotonicNanos();
+        this.nextAttemptNanos = clock.monotonicNanos();
     }
 
     /** Begins a transfer if one is due. One thread. */
     public void turn() {
         long now = clock.monotonicNanos();
         long leaderId = member.leaderId();
-        if (!mustGo(leaderId)) {
+        if (!mustStepDown(leaderId)) {
             suspectId = 0;
             hasLoggedNoSuccessor = false;
             // The pause only starts small again after a long time without attempts.
-            pauseNanos = now - dueNanos > PAUSE_MAX * electionNanos ? 0 : pauseNanos;
+            pauseNanos =
+                    now - nextAttemptNanos > PAUSE_ELECTIONS_MAX * electionTimeoutNanos
+                            ? 0
+                            : pauseNanos;
             return;
         }
         if (leaderId != suspectId) {
             suspectId = leaderId;
             suspectSinceNanos = now;
         }
-        if (!attempt.isDone() || now - dueNanos < 0) {
+        if (!attempt.isDone() || now - nextAttemptNanos < 0) {
             return;
         }
         boolean isLeader = leaderId == member.memberId();
@@ -86,7 +90,8 @@ public final class CorruptionHandover {
             // There is no successor, so this only logs that the member keeps leading.
             handOver(OptionalLong.empty());
             return;
-        } else if (canLead() && now - suspectSinceNanos >= FOLLOWER_DELAY * electionNanos) {
+        } else if (canLead()
+                && now - suspectSinceNanos >= FOLLOWER_DELAY_ELECTIONS * electionTimeoutNanos) {
             // First propose a probe, an entry without effect. If this member applies it, its disk
             // works and it has caught up.
             attempt =
@@ -97,12 +102,17 @@ public final class CorruptionHandover {
         } else {
             return;
         }
-        pauseNanos = Math.clamp(2 * pauseNanos, electionNanos, PAUSE_MAX * electionNanos);
-        dueNanos = now + pauseNanos;
+        pauseNanos =
+                Math.clamp(
+                        2 * pauseNanos,
+                        electionTimeoutNanos,
+                        PAUSE_ELECTIONS_MAX * electionTimeoutNanos);
+        nextAttemptNanos = now + pauseNanos;
     }
 
     /** Whether the leader is a suspect, and the suspects are not a majority of the voters. */
-    private boolean mustGo(long leaderId) {
+    private boolean mustStepDown(long leaderId) {
+        // isDoubted() is false for a suspect if most voters are suspects.
         return leaderId != 0
                 && successorFinder.isSuspect().test(leaderId)
                 && successorFinder.isDoubted(leaderId);
@@ -133,7 +143,7 @@ public final class CorruptionHandover {
 
     private void askForLeadership() {
         long leaderId = member.leaderId();
-        if (mustGo(leaderId) && canLead()) {
+        if (mustStepDown(leaderId) && canLead()) {
             log.warn(
                     "the leader may have wrong keys; asking it for the leadership",
                     "leader-member-id",

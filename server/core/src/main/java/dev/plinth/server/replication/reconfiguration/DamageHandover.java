@@ -16,50 +16,54 @@ import java.util.function.BooleanSupplier;
  */
 public final class DamageHandover {
     /** The longest pause, in election timeouts. */
-    private static final int PAUSE_MAX = 32;
+    private static final int PAUSE_ELECTION_TIMEOUTS_MAX = 32;
 
     private final ConsensusMember member;
-    private final BooleanSupplier hasFailedSnapshot;
+    private final BooleanSupplier pollSnapshotFailure;
     private final SuccessorFinder successorFinder;
     private final Clock clock;
-    private final long electionNanos;
+    private final long electionTimeoutNanos;
     private final Log log;
 
     /** Whether a damaged page has made a snapshot fail since this member became the leader. */
-    private boolean isHandoverOwed;
+    private boolean hasFailedSnapshotAsLeader;
 
-    // Written by handOver(), which runs on the raft loop. turn() sets dueNanos too.
-    private volatile long dueNanos;
+    // Written by handOver(), which runs on the raft loop. turn() sets nextAttemptNanos too.
+    private volatile long nextAttemptNanos;
     private volatile long lastSuccessor;
     private long pauseNanos;
 
     /**
-     * @param hasFailedSnapshot whether a damaged page has made the sending of a snapshot fail since
-     *     the last call
+     * @param pollSnapshotFailure whether a damaged page has made the sending of a snapshot fail
+     *     since the last call
      */
     public DamageHandover(
             SuccessorFinder successorFinder,
-            BooleanSupplier hasFailedSnapshot,
+            BooleanSupplier pollSnapshotFailure,
             Clock clock,
-            long electionNanos,
+            long electionTimeoutNanos,
             Log log) {
         this.member = successorFinder.member();
-        this.hasFailedSnapshot = hasFailedSnapshot;
+        this.pollSnapshotFailure = pollSnapshotFailure;
         this.successorFinder = successorFinder;
         this.clock = clock;
-        this.electionNanos = electionNanos;
+        this.electionTimeoutNanos = electionTimeoutNanos;
         this.log = log;
-        this.dueNanos = clock.monotonicNanos();
+        this.nextAttemptNanos = clock.monotonicNanos();
     }
 
     /** Begins a transfer if one is due. One thread. */
     public void turn() {
         boolean isLeader = member.leaderId() == member.memberId();
-        isHandoverOwed = (hasFailedSnapshot.getAsBoolean() || isHandoverOwed) && isLeader;
+        hasFailedSnapshotAsLeader =
+                (pollSnapshotFailure.getAsBoolean() || hasFailedSnapshotAsLeader) && isLeader;
         long now = clock.monotonicNanos();
-        if (isLeader && (isHandoverOwed || member.damage() != null) && now - dueNanos >= 0) {
+        if (isLeader
+                && (hasFailedSnapshotAsLeader || member.damage() != null)
+                && now - nextAttemptNanos >= 0) {
             // This pause holds if no successor is found. Otherwise, handOver() sets a longer one.
-            dueNanos = now + electionNanos;
+            nextAttemptNanos = now + electionTimeoutNanos;
+            // choose() avoids the last successor if another voter is as good.
             var _ =
                     successorFinder
                             .choose(lastSuccessor)
@@ -69,8 +73,12 @@ public final class DamageHandover {
 
     private void handOver(long successor) {
         lastSuccessor = successor;
-        pauseNanos = Math.clamp(2 * pauseNanos, 2 * electionNanos, PAUSE_MAX * electionNanos);
-        dueNanos = clock.monotonicNanos() + pauseNanos;
+        pauseNanos =
+                Math.clamp(
+                        2 * pauseNanos,
+                        2 * electionTimeoutNanos,
+                        PAUSE_ELECTION_TIMEOUTS_MAX * electionTimeoutNanos);
+        nextAttemptNanos = clock.monotonicNanos() + pauseNanos;
         log.warn(
                 "a damaged page keeps this member from leading; transferring leadership",
                 "transferee-member-id",

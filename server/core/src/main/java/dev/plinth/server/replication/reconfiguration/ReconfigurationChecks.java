@@ -25,12 +25,12 @@ record ReconfigurationChecks(
         long localId,
         LongFunction<OptionalLong> connectedSinceNanos,
         long nowNanos) {
-    private static final long STEADY_NANOS = 5_000_000_000L;
+    private static final long CONNECTED_NANOS_MIN = 5_000_000_000L;
 
     void checkAdd(boolean isLearner) throws RefusedException {
         List<ClusterMember> voters = voters();
         if (!isLearner) {
-            long started = started(voters);
+            long started = countStarted(voters);
             // The started voters must be a majority of the enlarged cluster. By that rule, a single
             // member could never get a second one, so it is exempt.
             boolean isFirstGrowth = started == 1 && voters.size() == 1;
@@ -38,9 +38,10 @@ record ReconfigurationChecks(
                     isFirstGrowth || Quorum.isMajority(started, voters.size() + 1),
                     EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
         }
-        // The connected voters must be a majority of one voter more, even if a learner is added.
+        // The connected voters must be a majority of a cluster with one more voter, even if the new
+        // member is a learner.
         require(
-                voters.size() == 1 || Quorum.isMajority(connected(voters), voters.size() + 1),
+                voters.size() == 1 || Quorum.isMajority(countConnected(voters), voters.size() + 1),
                 EtcdError.UNHEALTHY_CLUSTER);
     }
 
@@ -50,9 +51,9 @@ record ReconfigurationChecks(
             return;
         }
         List<ClusterMember> voters = voters();
-        List<ClusterMember> left = voters.stream().filter(voter -> voter.id() != id).toList();
+        List<ClusterMember> remaining = voters.stream().filter(voter -> voter.id() != id).toList();
         require(
-                Quorum.isMajority(started(left), left.size()),
+                Quorum.isMajority(countStarted(remaining), remaining.size()),
                 EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
         if (id != localId && connectedSinceNanos.apply(id).isEmpty()) {
             // Removing a member that is down does not weaken the working quorum.
@@ -61,7 +62,7 @@ record ReconfigurationChecks(
         // As in etcd, this subtracts the removed member from the connected voters even if it has
         // connected too recently to be counted among them.
         require(
-                Quorum.isMajority(connected(voters) - 1, voters.size() - 1),
+                Quorum.isMajority(countConnected(voters) - 1, voters.size() - 1),
                 EtcdError.UNHEALTHY_CLUSTER);
     }
 
@@ -69,7 +70,7 @@ record ReconfigurationChecks(
         List<ClusterMember> voters = voters();
         // The learner becomes one more voter, and counts as started.
         require(
-                Quorum.isMajority(started(voters) + 1, voters.size() + 1),
+                Quorum.isMajority(countStarted(voters) + 1, voters.size() + 1),
                 EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
     }
 
@@ -77,11 +78,11 @@ record ReconfigurationChecks(
         return cluster.members().values().stream().filter(member -> !member.isLearner()).toList();
     }
 
-    private static long started(List<ClusterMember> members) {
+    private static long countStarted(List<ClusterMember> members) {
         return members.stream().filter(member -> !member.name().isEmpty()).count();
     }
 
-    private long connected(List<ClusterMember> members) {
+    private long countConnected(List<ClusterMember> members) {
         return members.stream().filter(member -> isConnected(member.id())).count();
     }
 
@@ -90,7 +91,7 @@ record ReconfigurationChecks(
             return true;
         }
         OptionalLong since = connectedSinceNanos.apply(id);
-        return since.isPresent() && nowNanos - since.getAsLong() >= STEADY_NANOS;
+        return since.isPresent() && nowNanos - since.getAsLong() >= CONNECTED_NANOS_MIN;
     }
 
     private static void require(boolean holds, EtcdError otherwise) throws RefusedException {

@@ -24,33 +24,40 @@ import java.util.stream.LongStream;
  * keys.
  *
  * <p>The leader first proposes a <em>probe</em>, an entry without effect, to see whose disk works.
- * A member is <em>cold</em> while its process is warming up, and <em>warm</em> afterwards.
+ * Members are classified as follows:
+ *
+ * <ul>
+ *   <li><em>cold</em>: its process is still warming up. Afterwards it is <em>warm</em>.
+ *   <li><em>suspect</em>: according to a CORRUPT alarm, it may have wrong keys.
+ *   <li><em>doubted</em>: it should not lead because of such an alarm ({@link #isDoubted}).
+ *   <li><em>trusted</em>: it is connected and not doubted.
+ * </ul>
  *
  * @param peers knows which members are connected, and which are cold
  * @param isSuspect whether a member may have wrong keys
- * @param fit asks the steward, which watches the members' health, for the IDs of those that are fit
- *     to lead; the stage completes within a fraction of a second
+ * @param fitMembers asks the steward, which watches the members' health, for the IDs of those that
+ *     are fit to lead; the stage completes within a fraction of a second
  */
 public record SuccessorFinder(
         ConsensusMember member,
         PeerTransport peers,
         LongPredicate isSuspect,
-        Supplier<CompletionStage<Set<Long>>> fit) {
+        Supplier<CompletionStage<Set<Long>>> fitMembers) {
     /** How long a leader that must go waits for a quorum to store a probe. */
-    private static final long PROBE_NANOS = 250_000_000L;
+    private static final long PROBE_TIMEOUT_NANOS = 250_000_000L;
 
-    /** How much later than a cold voter a warm one may store the probe. */
-    private static final long WARM_VOTER_NANOS = 50_000_000L;
+    /** If a cold voter has stored the probe first, how long to wait for a warm one. */
+    private static final long WARM_VOTER_GRACE_NANOS = 50_000_000L;
 
     /**
      * Chooses the successor. The result completes on the raft loop, and is empty if no other voter
      * is connected. A voter that is {@linkplain #isDoubted doubted} is only chosen if no other has
      * caught up, and a cold one only if no warm one is as good.
      *
-     * @param tried the target of the last attempt, which is only chosen if no other voter is as
-     *     good; 0 for none
+     * @param lastTriedId the target of the last attempt, which is only chosen if no other voter is
+     *     as good; 0 for none
      */
-    public CompletableFuture<OptionalLong> choose(long tried) {
+    public CompletableFuture<OptionalLong> choose(long lastTriedId) {
         long committed = member.committedIndex();
         // Without a probe, a voter whose disk hangs would have as long a log as any other in an
         // idle cluster. With only one candidate, there is nothing to compare.
@@ -60,19 +67,21 @@ public record SuccessorFinder(
                         : CompletableFuture.completedStage(null);
         return decide(
                 probed,
-                /* fresh= */ committed + 1,
-                tried,
+                /* probeIndex= */ committed + 1,
+                lastTriedId,
                 (status, fitIds) -> {
-                    OptionalLong any =
+                    OptionalLong bestOfAll =
                             SuccessorRanking.choose(
-                                    status, committed, fitIds, tried, this::isReached);
-                    if (any.isEmpty() || !isDoubted(any.getAsLong())) {
-                        return any;
+                                    status, committed, fitIds, lastTriedId, this::isConnected);
+                    if (bestOfAll.isEmpty() || !isDoubted(bestOfAll.getAsLong())) {
+                        return bestOfAll;
                     }
                     OptionalLong trusted =
                             SuccessorRanking.chooseTrusted(
-                                    status, committed, fitIds, tried, this::isTrusted);
-                    return trusted.isPresent() && trusted.getAsLong() != tried ? trusted : any;
+                                    status, committed, fitIds, lastTriedId, this::isTrusted);
+                    return trusted.isPresent() && trusted.getAsLong() != lastTriedId
+                            ? trusted
+                            : bestOfAll;
                 });
     }
 
@@ -80,21 +89,22 @@ public record SuccessorFinder(
      * Proposes a probe, and chooses among the voters that are not doubted and have stored it. The
      * result is empty if there is no such voter.
      */
-    CompletableFuture<OptionalLong> chooseTrusted(long tried) {
-        long fresh = member.committedIndex() + 1;
+    CompletableFuture<OptionalLong> chooseTrusted(long lastTriedId) {
+        long probeIndex = member.committedIndex() + 1;
         return decide(
                 new InternalProposer(member).probe(),
-                fresh,
-                tried,
+                probeIndex,
+                lastTriedId,
                 (status, fitIds) ->
                         SuccessorRanking.chooseTrusted(
-                                status, fresh, fitIds, tried, this::isTrusted));
+                                status, probeIndex, fitIds, lastTriedId, this::isTrusted));
     }
 
     /**
-     * Whether a member belongs to the side that should not lead. Usually that is the suspects. But
-     * a leader that runs etcd raises the alarm for all members that differ from it, so if most
-     * voters are suspects, their accuser is more likely to be wrong than they are.
+     * Whether a member should not lead, because its keys are probably wrong. Usually, exactly the
+     * suspects are doubted. If most voters are suspects, this is reversed, and only the others are
+     * doubted. The reason is that a leader that runs etcd raises the alarm for all members that
+     * differ from it. If most differ, that leader is probably the wrong one.
      */
     boolean isDoubted(long id) {
         return isSuspect.test(id) != areMostVotersSuspects();
@@ -113,10 +123,10 @@ public record SuccessorFinder(
     }
 
     private boolean isTrusted(long id) {
-        return isReached(id) && !isDoubted(id);
+        return isConnected(id) && !isDoubted(id);
     }
 
-    private boolean isReached(long id) {
+    private boolean isConnected(long id) {
         return peers.connectedSinceNanos(id).isPresent();
     }
 
@@ -124,16 +134,16 @@ public record SuccessorFinder(
         return member.members().stream()
                 .filter(each -> !each.isLearner() && each.id() != member.memberId())
                 .mapToLong(ClusterMember::id)
-                .filter(this::isReached);
+                .filter(this::isConnected);
     }
 
     /**
      * Proposes a probe. Completes when an entry after {@code committed} is applied, or after {@link
-     * #PROBE_NANOS}.
+     * #PROBE_TIMEOUT_NANOS}.
      */
     private CompletionStage<Void> probe(long committed) {
         var _ = new InternalProposer(member).probe();
-        return awaitApplied(committed + 1, PROBE_NANOS);
+        return awaitApplied(committed + 1, PROBE_TIMEOUT_NANOS);
     }
 
     /** Completes when the entry is applied, or at the first tick after the time limit. */
@@ -150,20 +160,25 @@ public record SuccessorFinder(
      * Waits for the probe and for the IDs of the fit members, and then lets {@code rule} choose
      * from raft's status and those IDs. A warm voter that is as good replaces a cold choice.
      *
-     * @param fresh the index of the probe
+     * @param probeIndex the index of the probe
      */
     private CompletableFuture<OptionalLong> decide(
             CompletionStage<?> probed,
-            long fresh,
-            long tried,
+            long probeIndex,
+            long lastTriedId,
             BiFunction<Status, Set<Long>, OptionalLong> rule) {
-        return fit.get()
+        return fitMembers
+                .get()
                 .exceptionally(_ -> Set.of())
                 .thenCombine(probed.handle((_, _) -> true), (fitIds, _) -> fitIds)
                 .thenCompose(fitIds ->
-                        inspectTwiceIfCold(status ->
+                        applyRuleAgainIfCold(status ->
                                 preferWarm(
-                                        status, rule.apply(status, fitIds), fresh, fitIds, tried)))
+                                        status,
+                                        rule.apply(status, fitIds),
+                                        probeIndex,
+                                        fitIds,
+                                        lastTriedId)))
                 .toCompletableFuture();
     }
 
@@ -172,35 +187,36 @@ public record SuccessorFinder(
      * a warm one is connected. The cold voter may have completed the probe's quorum just before the
      * warm one responded.
      */
-    private CompletionStage<OptionalLong> inspectTwiceIfCold(Function<Status, OptionalLong> rule) {
+    private CompletionStage<OptionalLong> applyRuleAgainIfCold(
+            Function<Status, OptionalLong> rule) {
         // No entry has the index Long.MAX_VALUE, so waiting for it serves as a timer.
-        return inspect(rule)
+        return applyRule(rule)
                 .thenCompose(first ->
                         first.stream().anyMatch(peers::isCold)
                                         && !otherConnectedVoters().allMatch(peers::isCold)
-                                ? awaitApplied(Long.MAX_VALUE, WARM_VOTER_NANOS)
-                                        .thenCompose(_ -> inspect(rule))
+                                ? awaitApplied(Long.MAX_VALUE, WARM_VOTER_GRACE_NANOS)
+                                        .thenCompose(_ -> applyRule(rule))
                                 : CompletableFuture.completedStage(first));
     }
 
-    private CompletionStage<OptionalLong> inspect(Function<Status, OptionalLong> rule) {
+    private CompletionStage<OptionalLong> applyRule(Function<Status, OptionalLong> rule) {
         CompletableFuture<OptionalLong> chosen = new CompletableFuture<>();
         member.inspect(status -> chosen.complete(rule.apply(status)));
         return chosen;
     }
 
     private OptionalLong preferWarm(
-            Status status, OptionalLong best, long fresh, Set<Long> fitIds, long tried) {
+            Status status, OptionalLong best, long probeIndex, Set<Long> fitIds, long lastTriedId) {
         if (best.isEmpty()) {
             return best;
         }
         long chosen = best.getAsLong();
         LongPredicate isAsGood =
                 id ->
-                        id != tried
-                                && (isDoubted(chosen) ? isReached(id) : isTrusted(id))
+                        id != lastTriedId
+                                && (isDoubted(chosen) ? isConnected(id) : isTrusted(id))
                                 && (fitIds.contains(id) || !fitIds.contains(chosen));
         return OptionalLong.of(
-                SuccessorRanking.preferWarm(status, chosen, fresh, peers::isCold, isAsGood));
+                SuccessorRanking.preferWarm(status, chosen, probeIndex, peers::isCold, isAsGood));
     }
 }

@@ -15,63 +15,63 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterVersionMonitor {
     /** The first cluster version, if some members do not respond yet. */
-    private static final String UNDECIDED = "3.0.0";
+    private static final String FALLBACK_VERSION = "3.0.0";
 
     private final LocalMember member;
-    private final InternalProposer proposals;
-    private final MemberVersionPoller releases;
+    private final InternalProposer proposer;
+    private final MemberVersionPoller versionPoller;
     private final Log log;
-    private volatile boolean isUnderWay;
+    private volatile boolean isProposing;
 
     /**
-     * @param releases knows the members' versions
+     * @param versionPoller knows the members' versions
      */
-    public ClusterVersionMonitor(LocalMember member, MemberVersionPoller releases, Log log) {
+    public ClusterVersionMonitor(LocalMember member, MemberVersionPoller versionPoller, Log log) {
         this.member = member;
-        this.proposals = new InternalProposer(member);
-        this.releases = releases;
+        this.proposer = new InternalProposer(member);
+        this.versionPoller = versionPoller;
         this.log = log;
     }
 
     /** Proposes a new version if necessary. */
-    public void turn() {
-        if (isUnderWay || member.leaderId() != member.memberId()) {
+    public void proposeIfNeeded() {
+        if (isProposing || member.leaderId() != member.memberId()) {
             return;
         }
-        String wanted = wanted();
+        String wanted = versionToPropose();
         if (wanted == null) {
             return;
         }
-        isUnderWay = true;
+        isProposing = true;
         if (member.clusterVersion() == null) {
             log.info(
                     "setting up initial cluster version using v3 API",
                     "cluster-version",
-                    Versions.minor(wanted));
+                    Versions.majorMinor(wanted));
         }
-        proposals.propose(
+        proposer.propose(
                 InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER,
                 ClusterVersionSetRequest.newBuilder().setVer(wanted).build(),
-                refusal -> ended(wanted, refusal));
+                refusal -> onProposalResult(wanted, refusal));
     }
 
     /** The cluster version to propose now; null if there is nothing to propose. */
-    private @Nullable String wanted() {
-        MemberVersionPoller.Round known = releases.round();
-        if (known == null) {
+    private @Nullable String versionToPropose() {
+        MemberVersionPoller.Round round = versionPoller.latestRound();
+        if (round == null) {
             return null;
         }
         String current = member.clusterVersion();
-        String lowest = known.lowest();
+        String lowest = round.lowestVersion();
         if (current == null) {
-            return lowest == null ? UNDECIDED : lowest;
+            return lowest == null ? FALLBACK_VERSION : lowest;
         }
         if (lowest == null) {
             return null;
         }
         String target = member.downgradeTarget();
         if (target != null) {
-            return loweredTo(target, current, lowest);
+            return downgradeTargetIfValid(target, current, lowest);
         }
         return Versions.compare(current, lowest) < 0 ? lowest : null;
     }
@@ -80,16 +80,16 @@ public final class ClusterVersionMonitor {
      * Returns the downgrade's target if it is one minor version below the current cluster version
      * and all members support it; otherwise null. Some members may already run the target version.
      */
-    private @Nullable String loweredTo(String target, String current, String lowest) {
-        boolean isReachable =
+    private @Nullable String downgradeTargetIfValid(String target, String current, String lowest) {
+        boolean isValid =
                 Versions.isOneMinorBelow(target, current) && Versions.compare(target, lowest) <= 0;
-        return isReachable ? target : null;
+        return isValid ? target : null;
     }
 
-    private void ended(String version, @Nullable RefusedException refusal) {
-        isUnderWay = false;
+    private void onProposalResult(String version, @Nullable RefusedException refusal) {
+        isProposing = false;
         if (refusal == null) {
-            log.info("cluster version is updated", "cluster-version", Versions.minor(version));
+            log.info("cluster version is updated", "cluster-version", Versions.majorMinor(version));
         } else {
             log.warn(
                     "failed to update cluster version",

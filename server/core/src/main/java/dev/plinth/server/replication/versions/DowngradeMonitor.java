@@ -8,25 +8,26 @@ import dev.plinth.server.replication.member.LocalMember;
  */
 public final class DowngradeMonitor {
     private final LocalMember member;
-    private final MemberVersionPoller releases;
+    private final MemberVersionPoller versionPoller;
     private final Downgrades downgrades;
 
     public DowngradeMonitor(
-            LocalMember member, MemberVersionPoller releases, Downgrades downgrades) {
+            LocalMember member, MemberVersionPoller versionPoller, Downgrades downgrades) {
         this.member = member;
-        this.releases = releases;
+        this.versionPoller = versionPoller;
         this.downgrades = downgrades;
     }
 
     /**
-     * Ends the downgrade if it is complete. The maintenance thread calls this regularly, possibly
-     * again before the end has been applied, which does no harm.
+     * Ends the downgrade if it is complete. The maintenance thread calls this regularly. A second
+     * call before the end has been applied does no harm.
      */
-    public void turn() {
+    public void finishIfComplete() {
         String target = member.downgradeTarget();
-        MemberVersionPoller.Round known = releases.round();
-        // round() has the members' versions only on the leader, and is null elsewhere.
-        if (target != null && known != null && known.areAll(target)) {
+        MemberVersionPoller.Round round = versionPoller.latestRound();
+        // The round is the latest poll of the members' versions. It is null unless this member
+        // leads.
+        if (target != null && round != null && round.allHaveVersion(target)) {
             downgrades.finish();
         }
     }

@@ -15,8 +15,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Downgrades the cluster by one minor version. It announces the target version, so that the leader
- * lowers the cluster version, and the downgrade ends when all members run that version.
+ * Downgrades the cluster by one minor version. It announces the target version through the raft
+ * log, and the leader then lowers the cluster version. The downgrade ends when all members run the
+ * target version.
  *
  * <p>Each public method returns a stage that completes with the cluster version as {@code
  * major.minor}, and only ever fails with a {@link RefusedException}.
@@ -25,12 +26,12 @@ public final class Downgrades {
     private static final Pattern VERSION = Pattern.compile("(\\d{1,9})\\.(\\d{1,9})(\\.\\d{1,9})?");
 
     private final LocalMember member;
-    private final InternalProposer proposals;
+    private final InternalProposer proposer;
     private final Log log;
 
     public Downgrades(LocalMember member, Log log) {
         this.member = member;
-        this.proposals = new InternalProposer(member);
+        this.proposer = new InternalProposer(member);
         this.log = log;
     }
 
@@ -57,13 +58,12 @@ public final class Downgrades {
     }
 
     /**
-     * Cancels a downgrade. If that fails, for example because there is none, only a member that
-     * runs as release 3.5 says so to the client. Later releases only log it.
+     * Cancels a downgrade. That can fail, for example because there is none. A member that runs as
+     * etcd 3.5 returns the failure to the client. As a later version, it only logs the failure.
      */
     public CompletionStage<String> cancel() {
         CompletableFuture<Void> ended =
-                proposals
-                        .afterBarrier()
+                proposer.readBarrier()
                         .thenCompose(_ ->
                                 member.downgradeTarget() == null
                                         ? refused(EtcdError.NO_DOWNGRADE_IN_PROGRESS)
@@ -103,11 +103,11 @@ public final class Downgrades {
         if (member.clusterVersion() == null) {
             return refused(EtcdError.DOWNGRADE_CLUSTER_VERSION_UNKNOWN);
         }
-        return proposals
-                .afterBarrier()
+        return proposer.readBarrier()
                 .thenCompose(_ -> {
-                    String now = member.clusterVersion();
-                    if (now == null || !Versions.isOneMinorBelow(target, now)) {
+                    String currentVersion = member.clusterVersion();
+                    if (currentVersion == null
+                            || !Versions.isOneMinorBelow(target, currentVersion)) {
                         return refused(EtcdError.INVALID_DOWNGRADE_VERSION);
                     }
                     return member.downgradeTarget() == null
@@ -117,7 +117,7 @@ public final class Downgrades {
     }
 
     private CompletionStage<Void> announce(String target, boolean isEnabled) {
-        return proposals.executed(
+        return proposer.proposeAsync(
                 InternalRaftRequest.DOWNGRADE_INFO_SET_FIELD_NUMBER,
                 DowngradeInfoSetRequest.newBuilder().setEnabled(isEnabled).setVer(target).build());
     }
@@ -128,7 +128,7 @@ public final class Downgrades {
 
     private String clusterVersion() {
         String version = member.clusterVersion();
-        return version == null ? "" : Versions.minor(version);
+        return version == null ? "" : Versions.majorMinor(version);
     }
 
     private void warn(String what, Throwable failure) {

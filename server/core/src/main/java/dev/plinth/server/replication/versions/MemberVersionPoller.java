@@ -19,9 +19,9 @@ public final class MemberVersionPoller {
     private static final long INTERVAL_NANOS = 4_000_000_000L;
 
     /** Asks another member. Blocks. */
-    public interface Ask {
+    public interface VersionClient {
         /** The member's version, such as {@code 3.6.14}; null if it cannot be reached. */
-        @Nullable String release(ClusterMember other) throws InterruptedException;
+        @Nullable String fetchVersion(ClusterMember other) throws InterruptedException;
     }
 
     /**
@@ -37,20 +37,24 @@ public final class MemberVersionPoller {
          * The lowest of the members' versions, as {@code major.minor.0}. That is the highest
          * cluster version that all of them support. Returns null if any version is unknown.
          */
-        @Nullable String lowest() {
+        @Nullable String lowestVersion() {
             return isComplete
-                    ? releases.stream().map(Versions::cluster).min(Versions::compare).orElse(null)
+                    ? releases.stream()
+                            .map(Versions::toClusterVersion)
+                            .min(Versions::compare)
+                            .orElse(null)
                     : null;
         }
 
         /** Whether every member certainly has the version {@code major.minor.0}. */
-        boolean areAll(String version) {
-            return isComplete && releases.stream().map(Versions::cluster).allMatch(version::equals);
+        boolean allHaveVersion(String version) {
+            return isComplete
+                    && releases.stream().map(Versions::toClusterVersion).allMatch(version::equals);
         }
     }
 
     private final LocalMember member;
-    private final Ask ask;
+    private final VersionClient client;
     private final Executor background;
     private final Clock clock;
     private final Log log;
@@ -58,13 +62,13 @@ public final class MemberVersionPoller {
     private volatile @Nullable Round round;
 
     /**
-     * @param ask asks a member
+     * @param client asks a member
      * @param clock monotonic time
      */
     public MemberVersionPoller(
-            LocalMember member, Ask ask, Executor background, Clock clock, Log log) {
+            LocalMember member, VersionClient client, Executor background, Clock clock, Log log) {
         this.member = member;
-        this.ask = ask;
+        this.client = client;
         this.background = background;
         this.clock = clock;
         this.log = log;
@@ -73,7 +77,7 @@ public final class MemberVersionPoller {
     /**
      * What this leader knows about the members' versions; null before the first round of its term.
      */
-    @Nullable Round round() {
+    @Nullable Round latestRound() {
         Round known = round;
         boolean isCurrent =
                 known != null
@@ -82,12 +86,11 @@ public final class MemberVersionPoller {
         return isCurrent ? known : null;
     }
 
-    /** Starts a round if one is due. */
-    public void turn() {
+    public void pollIfDue() {
         if (member.leaderId() != member.memberId()) {
             return;
         }
-        Round last = round();
+        Round last = latestRound();
         boolean isDue =
                 last == null || clock.monotonicNanos() - last.endedNanos() >= INTERVAL_NANOS;
         if (!isDue || !isAsking.compareAndSet(false, true)) {
@@ -110,7 +113,7 @@ public final class MemberVersionPoller {
                 String release =
                         other.id() == member.memberId()
                                 ? member.serverVersion()
-                                : ask.release(other);
+                                : client.fetchVersion(other);
                 if (release == null || !Versions.isRelease(release)) {
                     isComplete = false;
                     log.debug("failed to get version of member", "remote-member-id", other.id());

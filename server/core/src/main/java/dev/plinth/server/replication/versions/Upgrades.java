@@ -22,34 +22,37 @@ import org.jspecify.annotations.Nullable;
 /** Raises the cluster version when an operator asks for it. Any member can do that. Any thread. */
 public final class Upgrades {
     /**
-     * The action of etcd's Downgrade call that asks for an upgrade. Its number is far above those
-     * of etcd's own actions, and etcd refuses it with "unknown method".
+     * An upgrade is requested through etcd's Downgrade call, with this number as the action. It is
+     * far above the numbers of etcd's own actions, and etcd refuses it with "unknown method".
      */
-    public static final int ACTION = 100;
+    public static final int UPGRADE_ACTION = 100;
 
     /**
      * How long to wait for another member, so that {@code plinth ctl} learns of a silent member
      * before its own timeout.
      */
-    public static final long ASK_NANOS = 3_000_000_000L;
+    public static final long ASK_TIMEOUT_NANOS = 3_000_000_000L;
 
     private static final Pattern VERSION = Pattern.compile("v?(\\d{1,9}\\.\\d{1,9})(\\.\\d{1,9})?");
 
     private final LocalMember member;
-    private final InternalProposer proposals;
-    private final MemberVersionPoller.Ask highest;
+    private final InternalProposer proposer;
+    private final MemberVersionPoller.VersionClient highestVersionClient;
     private final Executor background;
     private final Log log;
 
     /**
-     * @param highest asks another member for the highest version that it can run as
+     * @param highestVersionClient asks another member for the highest version that it can run as
      * @param background runs these requests
      */
     public Upgrades(
-            LocalMember member, MemberVersionPoller.Ask highest, Executor background, Log log) {
+            LocalMember member,
+            MemberVersionPoller.VersionClient highestVersionClient,
+            Executor background,
+            Log log) {
         this.member = member;
-        this.proposals = new InternalProposer(member);
-        this.highest = highest;
+        this.proposer = new InternalProposer(member);
+        this.highestVersionClient = highestVersionClient;
         this.background = background;
         this.log = log;
     }
@@ -68,40 +71,42 @@ public final class Upgrades {
         }
         String target = parts.group(1) + ".0";
         // The read barrier makes sure that this member knows the current cluster version.
-        return proposals.afterBarrier().thenCompose(_ -> raiseAfterBarrier(target));
+        return proposer.readBarrier().thenCompose(_ -> raiseAfterBarrier(target));
     }
 
     private CompletionStage<String> raiseAfterBarrier(String target) {
-        String now = member.clusterVersion();
-        if (now == null) {
+        String currentVersion = member.clusterVersion();
+        if (currentVersion == null) {
             return CompletableFuture.failedStage(RefusedException.of(EtcdError.NOT_CAPABLE));
         }
         if (member.downgradeTarget() != null) {
             return CompletableFuture.failedStage(
                     RefusedException.of(EtcdError.DOWNGRADE_IN_PROGRESS));
         }
-        String before = Versions.minor(now);
-        int order = Versions.compare(target, Versions.cluster(now));
+        String before = Versions.majorMinor(currentVersion);
+        int order = Versions.compare(target, Versions.toClusterVersion(currentVersion));
         if (order < 0) {
             return refused(
                     "the cluster already has version " + before + "; only a downgrade lowers it");
         }
         return order == 0
                 ? CompletableFuture.completedStage(before)
-                : requireAllSupport(target).thenCompose(_ -> set(target)).thenApply(_ -> before);
+                : requireAllSupport(target)
+                        .thenCompose(_ -> proposeClusterVersion(target))
+                        .thenApply(_ -> before);
     }
 
     private CompletionStage<Void> requireAllSupport(String target) {
-        List<CompletableFuture<@Nullable String>> asked =
+        List<CompletableFuture<@Nullable String>> answers =
                 member.members().stream()
                         .map(other ->
                                 CompletableFuture.<@Nullable String>supplyAsync(
-                                        () -> obstacle(other, target), background))
+                                        () -> findObstacle(other, target), background))
                         .toList();
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+        return CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new))
                 .thenCompose(_ -> {
                     List<String> obstacles =
-                            asked.stream()
+                            answers.stream()
                                     .map(CompletableFuture::join)
                                     .filter(Objects::nonNull)
                                     .toList();
@@ -110,7 +115,7 @@ public final class Upgrades {
                             : refused(
                                     "cannot upgrade the cluster to %s: %s"
                                             .formatted(
-                                                    Versions.minor(target),
+                                                    Versions.majorMinor(target),
                                                     String.join("; ", obstacles)));
                 });
     }
@@ -119,13 +124,13 @@ public final class Upgrades {
      * Why a member keeps the cluster from being raised to the target version; null if it supports
      * that version.
      */
-    private @Nullable String obstacle(ClusterMember other, String target) {
+    private @Nullable String findObstacle(ClusterMember other, String target) {
         String release;
         try {
             release =
                     other.id() == member.memberId()
                             ? member.highestVersion()
-                            : highest.release(other);
+                            : highestVersionClient.fetchVersion(other);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             release = null;
@@ -134,20 +139,22 @@ public final class Upgrades {
         if (release == null || !Versions.isRelease(release)) {
             return name + " does not respond";
         }
-        return Versions.compare(Versions.cluster(release), target) >= 0
+        return Versions.compare(Versions.toClusterVersion(release), target) >= 0
                 ? null
                 : "%s supports only %s (its release or its --compat-version)"
-                        .formatted(name, Versions.minor(release));
+                        .formatted(name, Versions.majorMinor(release));
     }
 
-    private CompletionStage<Void> set(String target) {
-        log.info("upgrading the cluster on request", "cluster-version", Versions.minor(target));
-        return proposals.executed(
+    private CompletionStage<Void> proposeClusterVersion(String target) {
+        log.info(
+                "upgrading the cluster on request", "cluster-version", Versions.majorMinor(target));
+        return proposer.proposeAsync(
                 InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER,
                 ClusterVersionSetRequest.newBuilder().setVer(target).build());
     }
 
     private static <T> CompletionStage<T> refused(String why) {
-        return CompletableFuture.failedStage(RefusedException.unmapped("etcdserver: " + why));
+        return CompletableFuture.failedStage(
+                RefusedException.withUnknownStatus("etcdserver: " + why));
     }
 }

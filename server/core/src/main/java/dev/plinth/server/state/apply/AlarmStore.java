@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>This class also records whether the autopilot, Plinth's automatic maintenance, is paused. The
  * log entry for a pause deactivates an alarm of a type that does not exist, so etcd and earlier
- * releases apply it without any effect. The pause is stored in bucket {@code cluster}, from which a
- * restore deletes it, and no list of alarms shows it.
+ * releases apply it without any effect. The pause is stored in bucket {@code cluster}, so no list
+ * of alarms shows it. A restore deletes it.
  */
 public final class AlarmStore {
     private static final byte[] NO_VALUE = {};
@@ -75,15 +75,15 @@ public final class AlarmStore {
     }
 
     /** The request that pauses the autopilots of all members. */
-    public static AlarmRequest autopilotPause(Instant now) {
-        return autopilotResume().toBuilder()
+    public static AlarmRequest autopilotPauseRequest(Instant now) {
+        return autopilotResumeRequest().toBuilder()
                 .setAlarmValue(PAUSE)
                 .setMemberID(now.getEpochSecond())
                 .build();
     }
 
     /** The request that ends a pause. */
-    public static AlarmRequest autopilotResume() {
+    public static AlarmRequest autopilotResumeRequest() {
         return AlarmRequest.newBuilder()
                 .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
                 .setAlarmValue(RESUME)
@@ -111,10 +111,10 @@ public final class AlarmStore {
     }
 
     public boolean isActive(AlarmType type) {
-        List<AlarmMember> now = active;
+        List<AlarmMember> alarms = active;
         // Every write calls this method, so the loop avoids allocating an iterator.
-        for (int i = 0; i < now.size(); i++) {
-            if (now.get(i).getAlarm() == type) {
+        for (int i = 0; i < alarms.size(); i++) {
+            if (alarms.get(i).getAlarm() == type) {
                 return true;
             }
         }
@@ -131,10 +131,10 @@ public final class AlarmStore {
     }
 
     /**
-     * Whether a member may have wrong keys: a CORRUPT alarm names it, or has the member ID 0, which
-     * means that it is unknown which member is wrong.
+     * Whether a CORRUPT alarm applies to this member. An alarm with the member ID 0 applies to all,
+     * because the corrupt member is unknown.
      */
-    public boolean suspects(long memberId) {
+    public boolean mayBeCorrupt(long memberId) {
         return isActive(AlarmType.CORRUPT, memberId) || isActive(AlarmType.CORRUPT, 0);
     }
 

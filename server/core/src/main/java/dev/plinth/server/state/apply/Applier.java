@@ -53,8 +53,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The checks run in this order: corrupt alarm, space alarm, permissions, quotas of key prefixes.
  *
- * <p>The most common writes are parsed by {@link PlainWrite} without copying them out of the entry,
- * and the store may keep referring to their values. So an entry's array must never change.
+ * <p>{@link PlainWrite} parses the most common writes (single puts) without copying them out of the
+ * entry. The store may keep referring to their values, so an entry's array must never change.
  */
 public final class Applier {
     /**
@@ -70,7 +70,7 @@ public final class Applier {
             AlarmStore alarms,
             AuthApplier auth,
             ClusterState cluster,
-            V2Data v2,
+            V2DataGuard v2,
             LongSupplier consistentIndex) {}
 
     private final KeyValueStore store;
@@ -78,7 +78,7 @@ public final class Applier {
     private final AlarmStore alarms;
     private final BackendQuota quota;
     private final ClusterState cluster;
-    private final V2Data v2;
+    private final V2DataGuard v2;
     private final Waiters waiters;
     private final Runnable raiseNoSpace;
     private final Clock clock;
@@ -90,8 +90,8 @@ public final class Applier {
     private final LongSupplier consistentIndex;
     private final ApplyRecorder recorder;
     private final EntryReader entry = new EntryReader();
-    private final PlainWrite plain = new PlainWrite();
-    private ExtensionChange extensionChange = _ -> {};
+    private final PlainWrite plainWrite = new PlainWrite();
+    private ExtensionChange extensionApplier = _ -> {};
 
     /**
      * Creates the applier.
@@ -120,7 +120,8 @@ public final class Applier {
         this.raiseNoSpace = raiseNoSpace;
         this.clock = clock;
         this.responseMemory =
-                new ResponseMemoryCheck(bytes -> waiters.mayReturn(entry.requestId(), bytes));
+                new ResponseMemoryCheck(
+                        bytes -> waiters.hasMemoryForResponse(entry.requestId(), bytes));
         this.executor =
                 new TxnExecutor(
                         lessor,
@@ -143,8 +144,8 @@ public final class Applier {
      * Sets the code that applies the changes of an extension's own state. Without it, such changes
      * have no effect. Call this before the first entry is applied.
      */
-    public void extendWith(ExtensionChange newExtensionChange) {
-        extensionChange = newExtensionChange;
+    public void extendWith(ExtensionChange applier) {
+        extensionApplier = applier;
     }
 
     /**
@@ -172,42 +173,42 @@ public final class Applier {
             applyRequest(isNew);
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException(
-                    "log entry of kind " + entry.field() + " cannot be decoded", e);
+                    "log entry of kind " + entry.requestField() + " cannot be decoded", e);
         }
     }
 
     private void applyRequest(boolean isNew) throws InvalidProtocolBufferException {
         long id = entry.requestId();
-        if (applyToCluster(isNew)) {
+        if (tryApplyToCluster(isNew)) {
             waiters.complete(id, done(ResponseBody.EMPTY));
             return;
         }
         if (!isNew) {
             return;
         }
-        if (AuthApplier.onlyReads(entry.field()) && !waiters.isWaiting(id)) {
+        if (AuthApplier.onlyReads(entry.requestField()) && !waiters.isWaiting(id)) {
             return;
         }
         // The results of puts and transactions may be held back, to be delivered together. Other
         // requests are rare, may take long, and have waiters that may look at the state. So the
         // held results are released before such a request, and its own result is never held.
-        boolean isFrequent =
-                entry.field() == InternalRaftRequest.PUT_FIELD_NUMBER
-                        || entry.field() == InternalRaftRequest.TXN_FIELD_NUMBER;
-        if (!isFrequent) {
-            waiters.release();
+        boolean mayHoldResult =
+                entry.requestField() == InternalRaftRequest.PUT_FIELD_NUMBER
+                        || entry.requestField() == InternalRaftRequest.TXN_FIELD_NUMBER;
+        if (!mayHoldResult) {
+            waiters.releaseHeldResults();
         }
         long startNanos = recorder.now();
         ApplyResult result;
         try {
-            ApplyResult written = entry.readInto(plain) ? writePlain() : null;
-            result = written != null ? written : execute();
+            ApplyResult fastPathResult = entry.tryReadInto(plainWrite) ? tryWritePlain() : null;
+            result = fastPathResult != null ? fastPathResult : execute();
         } catch (RefusedException refused) {
             result = new ApplyResult.Refused(refused);
         } catch (MvccException refused) {
             result = new ApplyResult.Refused(MvccRefusals.refusal(refused));
         }
-        result = unlessTooLarge(unlessDamaged(result));
+        result = refuseIfResponseDropped(refuseIfResponseDamaged(result));
         if (isRefused(result, EtcdError.NAMESPACE_QUOTA_EXCEEDED)) {
             // Count the refusal for the metrics.
             store.quotas().refused();
@@ -215,18 +216,18 @@ public final class Applier {
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
             raiseNoSpace.run();
         }
-        if (isFrequent) {
+        if (mayHoldResult) {
             waiters.completeSoon(id, result, startNanos);
         } else {
             waiters.complete(id, result);
         }
-        recorder.applied(entry, result, startNanos);
+        recorder.recordApplied(entry, result, startNanos);
     }
 
     /**
      * Turns a result into an error if a damaged page kept a part of its response from being read.
      */
-    private ApplyResult unlessDamaged(ApplyResult result) {
+    private ApplyResult refuseIfResponseDamaged(ApplyResult result) {
         DatabaseException.Corrupted damage = executor.takeDamagedPage();
         return damage == null || !(result instanceof ApplyResult.Done done)
                 ? result
@@ -240,13 +241,13 @@ public final class Applier {
     }
 
     /**
-     * Turns a result into an error if there was no memory for its response. The write has happened,
-     * so the error differs from the memory budget's usual refusal, after which a client may repeat
-     * its call.
+     * Turns a result into an error if there was no memory for its response. The memory budget's
+     * usual refusal would allow the client to retry. This is a different error, because the write
+     * has already happened.
      */
-    private ApplyResult unlessTooLarge(ApplyResult result) {
-        boolean lacksPairs = responseMemory.end();
-        return !lacksPairs || !(result instanceof ApplyResult.Done done)
+    private ApplyResult refuseIfResponseDropped(ApplyResult result) {
+        boolean isResponseIncomplete = responseMemory.getAndResetExceeded();
+        return !isResponseIncomplete || !(result instanceof ApplyResult.Done done)
                 ? result
                 : new ApplyResult.Refused(
                         RefusedException.of(
@@ -262,8 +263,8 @@ public final class Applier {
     }
 
     /** Applies the entry if it changes the cluster's attributes, and returns whether it does. */
-    private boolean applyToCluster(boolean persist) throws InvalidProtocolBufferException {
-        switch (entry.field()) {
+    private boolean tryApplyToCluster(boolean persist) throws InvalidProtocolBufferException {
+        switch (entry.requestField()) {
             case InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER ->
                     cluster.setClusterVersion(
                             entry.parse(ClusterVersionSetRequest.parser()).getVer(), persist);
@@ -300,7 +301,8 @@ public final class Applier {
             }
             case V2Request.WithoutEffect() -> {}
             case V2Request.Creation(String path) ->
-                    v2.found(path, "entry " + (consistentIndex.getAsLong() + 1) + " of the log");
+                    v2.refuseOrWarn(
+                            path, "entry " + (consistentIndex.getAsLong() + 1) + " of the log");
             case V2Request.ClusterVersion(long id, String version) -> {
                 cluster.setClusterVersion(version, isNew);
                 waiters.complete(id, done(ResponseBody.EMPTY));
@@ -309,7 +311,7 @@ public final class Applier {
     }
 
     private ApplyResult execute() throws RefusedException, InvalidProtocolBufferException {
-        return switch (entry.field()) {
+        return switch (entry.requestField()) {
             case InternalRaftRequest.PUT_FIELD_NUMBER -> put(entry.parse(PutRequest.parser()));
             case InternalRaftRequest.TXN_FIELD_NUMBER -> txn(entry.parse(TxnRequest.parser()));
             case InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER ->
@@ -321,7 +323,7 @@ public final class Applier {
             case InternalRaftRequest.LEASE_REVOKE_FIELD_NUMBER ->
                     revoke(entry.parse(LeaseRevokeRequest.parser()));
             case InternalRaftRequest.LEASE_CHECKPOINT_FIELD_NUMBER ->
-                    checkpoint(entry.parse(LeaseCheckpointRequest.parser()));
+                    checkpointLeases(entry.parse(LeaseCheckpointRequest.parser()));
             case InternalRaftRequest.ALARM_FIELD_NUMBER ->
                     alarm(entry.parse(AlarmRequest.parser()));
             // Neither changes anything. Only very old members sent ranges through the log, and no
@@ -334,7 +336,7 @@ public final class Applier {
     }
 
     private ApplyResult applyAuthRequest() throws RefusedException, InvalidProtocolBufferException {
-        int field = entry.field();
+        int field = entry.requestField();
         if (!AuthApplier.handles(field)) {
             throw new IllegalStateException("log entry of unknown kind " + field);
         }
@@ -359,38 +361,44 @@ public final class Applier {
     }
 
     /**
-     * Executes the write in {@link #plain}: a put, or a guarded put, which is a transaction that
-     * makes one put if its key has a certain revision. This is the fast path of {@link #put} and
-     * {@link #txn}. It changes nothing and returns null if the write needs those methods: because
-     * of prefix quotas, a missing lease or a failed compare.
+     * Executes the write in {@link #plainWrite}: a put, or a guarded put, which is a transaction
+     * that makes one put if its key has a certain revision. This is the fast path of {@link #put}
+     * and {@link #txn}. It changes nothing and returns null if the write needs those methods:
+     * because of prefix quotas, a missing lease or a failed compare.
      */
-    private @Nullable ApplyResult writePlain() throws RefusedException {
-        long lease = plain.lease();
+    private @Nullable ApplyResult tryWritePlain() throws RefusedException {
+        long lease = plainWrite.lease();
         if (!store.quotas().isEmpty() || (lease != 0 && !lessor.exists(lease))) {
             return null;
         }
         checkNotCorrupt();
         checkSpaceAlarm();
-        boolean isGuarded = entry.field() == InternalRaftRequest.TXN_FIELD_NUMBER;
-        byte[] key = plain.key(entry.array());
+        boolean isGuarded = entry.requestField() == InternalRaftRequest.TXN_FIELD_NUMBER;
+        byte[] key = plainWrite.key(entry.array());
         rights.checkPut(key, lease, isGuarded, caller());
-        boolean admitted = quota.admits(BackendQuota.charge(key.length, plain.valueLength()));
+        boolean fitsQuota =
+                quota.admits(BackendQuota.chargeOf(key.length, plainWrite.valueLength()));
         try (WriteView view = store.write()) {
             if (isGuarded
-                    && plain.revision()
-                            != (plain.comparesMod()
+                    && plainWrite.revision()
+                            != (plainWrite.comparesMod()
                                     ? view.modRevision(key)
                                     : view.createRevision(key))) {
                 return null;
             }
             long revision =
                     view.putShared(
-                            key, entry.array(), plain.valueOffset(), plain.valueLength(), lease);
-            recorder.operations().plainPut((long) key.length + plain.valueLength(), isGuarded);
+                            key,
+                            entry.array(),
+                            plainWrite.valueOffset(),
+                            plainWrite.valueLength(),
+                            lease);
+            recorder.operations()
+                    .recordPlainPut((long) key.length + plainWrite.valueLength(), isGuarded);
             view.end();
             ResponseBody body =
                     isGuarded && isAwaited() ? new GuardedPutBody(revision) : ResponseBody.EMPTY;
-            return unlessFull(new ApplyResult.Done(revision, body), admitted);
+            return refuseIfOverQuota(new ApplyResult.Done(revision, body), fitsQuota);
         }
     }
 
@@ -398,11 +406,11 @@ public final class Applier {
         checkNotCorrupt();
         checkSpaceAlarm();
         rights.check(request, caller());
-        boolean admitted = quota.admits(BackendQuota.charge(request));
+        boolean fitsQuota = quota.admits(BackendQuota.chargeOf(request));
         try (WriteView view = store.write()) {
             ApplyResult done = executor.put(request, view, request.getPrevKv() && isAwaited());
             view.end();
-            return unlessFull(done, admitted);
+            return refuseIfOverQuota(done, fitsQuota);
         }
     }
 
@@ -410,20 +418,20 @@ public final class Applier {
         if (TxnRanges.hasAny(request)) {
             // A transaction with ranges may take long, and the responses to earlier entries must
             // not wait for it.
-            waiters.release();
+            waiters.releaseHeldResults();
         }
         checkNotCorrupt();
-        long charge = BackendQuota.charge(request);
+        long charge = BackendQuota.chargeOf(request);
         // Without puts, a transaction can only free space.
         if (charge > 0) {
             checkSpaceAlarm();
         }
         rights.check(request, caller());
-        boolean admitted = quota.admits(charge);
+        boolean fitsQuota = quota.admits(charge);
         try (WriteView view = store.write()) {
             ApplyResult done = executor.write(request, view, isAwaited());
             view.end();
-            return unlessFull(done, admitted);
+            return refuseIfOverQuota(done, fitsQuota);
         }
     }
 
@@ -446,12 +454,12 @@ public final class Applier {
     private ApplyResult grant(LeaseGrantRequest request) throws RefusedException {
         checkNotCorrupt();
         checkSpaceAlarm();
-        boolean admitted = quota.admits(BackendQuota.LEASE_CHARGE_BYTES);
+        boolean fitsQuota = quota.admits(BackendQuota.LEASE_CHARGE_BYTES);
         long ttlSeconds = lessor.grant(request.getID(), request.getTTL(), clock.monotonicNanos());
-        recorder.granted(ttlSeconds);
+        recorder.recordLeaseGrant(ttlSeconds);
         LeaseGrantResponse response =
                 LeaseGrantResponse.newBuilder().setID(request.getID()).setTTL(ttlSeconds).build();
-        return unlessFull(done(ResponseBody.of(response)), admitted);
+        return refuseIfOverQuota(done(ResponseBody.of(response)), fitsQuota);
     }
 
     private ApplyResult revoke(LeaseRevokeRequest request) throws RefusedException {
@@ -461,13 +469,13 @@ public final class Applier {
                 request.getID(),
                 keys -> {
                     store.deleteAll(keys);
-                    recorder.operations().revoke(keys.size());
+                    recorder.operations().recordRevoke(keys.size());
                 });
-        recorder.revoked();
+        recorder.recordLeaseRevocation();
         return done(ResponseBody.EMPTY);
     }
 
-    private ApplyResult checkpoint(LeaseCheckpointRequest request) {
+    private ApplyResult checkpointLeases(LeaseCheckpointRequest request) {
         List<LeaseCheckpoint> checkpoints =
                 request.getCheckpointsList().stream()
                         .map(point -> new LeaseCheckpoint(point.getID(), point.getRemainingTTL()))
@@ -477,10 +485,10 @@ public final class Applier {
     }
 
     private ApplyResult alarm(AlarmRequest request) throws RefusedException {
-        // An extension's change travels in an extra field of an entry that lists the alarms.
+        // An extension sends its change as an extra field of an entry with an alarm GET request.
         ByteString change = entry.extensionChange();
         if (change != null) {
-            extensionChange.apply(change);
+            extensionApplier.apply(change);
         }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();
@@ -489,14 +497,14 @@ public final class Applier {
             case ACTIVATE -> {
                 if (type != AlarmType.NONE_VALUE) {
                     AlarmMember raised = alarms.activate(request.getMemberID(), type);
-                    recorder.alarm(raised, /* isActive= */ true);
+                    recorder.recordAlarm(raised, /* isActive= */ true);
                     response.addAlarms(raised);
                 }
             }
             case DEACTIVATE -> {
                 AlarmMember removed = alarms.deactivate(request.getMemberID(), type);
                 if (removed != null) {
-                    recorder.alarm(removed, /* isActive= */ false);
+                    recorder.recordAlarm(removed, /* isActive= */ false);
                     response.addAlarms(removed);
                 }
             }
@@ -513,8 +521,10 @@ public final class Applier {
      * Returns "no space" instead of the result if this member's quota did not admit the write,
      * which has happened anyway.
      */
-    private static ApplyResult unlessFull(ApplyResult result, boolean admitted) {
-        return admitted ? result : new ApplyResult.Refused(RefusedException.of(EtcdError.NO_SPACE));
+    private static ApplyResult refuseIfOverQuota(ApplyResult result, boolean fitsQuota) {
+        return fitsQuota
+                ? result
+                : new ApplyResult.Refused(RefusedException.of(EtcdError.NO_SPACE));
     }
 
     private void checkNotCorrupt() throws RefusedException {

@@ -23,8 +23,8 @@ import java.util.Locale;
  * Records what was applied and how long it took. It updates metrics and logs requests that were
  * slow or failed, in etcd's wording and without values.
  *
- * <p>Only the apply loop may call {@link #applied} and the methods for leases and alarms. Any
- * thread may call {@link #read}. An entry costs two clock reads and two additions.
+ * <p>Only the apply loop may call {@link #recordApplied} and the methods for leases and alarms. Any
+ * thread may call {@link #recordRead}. An entry costs two clock reads and two additions.
  */
 public final class ApplyRecorder {
     /**
@@ -34,19 +34,19 @@ public final class ApplyRecorder {
     private static final int FIELDS = 2048;
 
     private final Clock clock;
-    private final RemoteWriteCounter othersWrites = new RemoteWriteCounter();
+    private final RemoteWriteCounter remoteWrites = new RemoteWriteCounter();
     private final long slowNanos;
     private final Log log;
     private final Labeled<Histogram> applySeconds;
-    private final Histogram[] succeeded = new Histogram[FIELDS];
-    private final Histogram[] failed = new Histogram[FIELDS];
+    private final Histogram[] successHistograms = new Histogram[FIELDS];
+    private final Histogram[] failureHistograms = new Histogram[FIELDS];
     private final Histogram rangeSeconds;
     private final Histogram failedRangeSeconds;
-    private final Counter slow;
+    private final Counter slowApplies;
     private final OperationMetrics operations;
     private final Labeled<Gauge> alarms;
-    private final Counter granted;
-    private final Counter revoked;
+    private final Counter leasesGranted;
+    private final Counter leasesRevoked;
     private final Histogram leaseTtlSeconds;
 
     /**
@@ -74,7 +74,7 @@ public final class ApplyRecorder {
                         "success");
         rangeSeconds = rangeTimes.with("true");
         failedRangeSeconds = rangeTimes.with("false");
-        slow =
+        slowApplies =
                 metrics.counter(
                         "etcd_server_slow_apply_total",
                         "The total number of slow apply requests (likely overloaded from slow"
@@ -87,11 +87,11 @@ public final class ApplyRecorder {
                                 + " ID. 2 for 'alarm_type' label with type of this alarm",
                         "server_id",
                         "alarm_type");
-        granted =
+        leasesGranted =
                 metrics.counter(
                         "etcd_debugging_lease_granted_total",
                         "The total number of granted leases.");
-        revoked =
+        leasesRevoked =
                 metrics.counter(
                         "etcd_debugging_lease_revoked_total",
                         "The total number of revoked leases.");
@@ -111,23 +111,22 @@ public final class ApplyRecorder {
     }
 
     /** The counter of applied requests that other members have proposed. */
-    public RemoteWriteCounter othersWrites() {
-        return othersWrites;
+    public RemoteWriteCounter remoteWrites() {
+        return remoteWrites;
     }
 
-    /** Records an applied request. */
-    void applied(EntryReader entry, ApplyResult result, long startNanos) {
+    void recordApplied(EntryReader entry, ApplyResult result, long startNanos) {
         long nanos = clock.monotonicNanos() - startNanos;
-        othersWrites.applied(entry.requestId(), entry.bodyBytes());
+        remoteWrites.countIfRemote(entry.requestId(), entry.bodyLength());
         // As in etcd, a request for a compacted revision counts as a success.
         RefusedException refusal =
                 result instanceof ApplyResult.Refused(RefusedException reason)
                                 && reason.error() != EtcdError.COMPACTED
                         ? reason
                         : null;
-        series(entry.field(), refusal == null).observeNanos(nanos);
+        histogramFor(entry.requestField(), refusal == null).observeNanos(nanos);
         if (nanos > slowNanos) {
-            slow.increment();
+            slowApplies.increment();
             log.warn(
                     "apply request took too long",
                     "took",
@@ -137,7 +136,7 @@ public final class ApplyRecorder {
                     "prefix",
                     "",
                     "request",
-                    RequestText.of(entry.requestId(), entry.field(), entry.body()),
+                    RequestText.of(entry.requestId(), entry.requestField(), entry.body()),
                     "response",
                     "size:" + size(result),
                     "error",
@@ -149,7 +148,7 @@ public final class ApplyRecorder {
                     "took",
                     GoDuration.format(nanos),
                     "request",
-                    RequestText.of(entry.requestId(), entry.field(), entry.body()),
+                    RequestText.of(entry.requestId(), entry.requestField(), entry.body()),
                     "response",
                     "",
                     "error",
@@ -161,21 +160,21 @@ public final class ApplyRecorder {
         return result instanceof ApplyResult.Done(long _, ResponseBody body) ? body.size() : 0;
     }
 
-    private Histogram series(int field, boolean isSuccess) {
-        Histogram[] all = isSuccess ? succeeded : failed;
+    private Histogram histogramFor(int field, boolean isSuccess) {
+        Histogram[] all = isSuccess ? successHistograms : failureHistograms;
         if (field < 0 || field >= FIELDS) {
             return applySeconds.with("v3", "unknown", Boolean.toString(isSuccess));
         }
         Histogram known = all[field];
         if (known == null) {
-            known = applySeconds.with("v3", operation(field), Boolean.toString(isSuccess));
+            known = applySeconds.with("v3", operationName(field), Boolean.toString(isSuccess));
             all[field] = known;
         }
         return known;
     }
 
     /** The operation's name for a field, such as {@code DeleteRange} for {@code delete_range}. */
-    static String operation(int field) {
+    static String operationName(int field) {
         FieldDescriptor descriptor = InternalRaftRequest.getDescriptor().findFieldByNumber(field);
         if (descriptor == null) {
             return "unknown";
@@ -194,7 +193,7 @@ public final class ApplyRecorder {
      * @param request the request, without values
      * @param responseCount number of key-value pairs found
      */
-    public void read(
+    public void recordRead(
             String kind,
             Object request,
             int responseCount,
@@ -205,7 +204,7 @@ public final class ApplyRecorder {
             (isSuccess ? rangeSeconds : failedRangeSeconds).observeNanos(nanos);
         }
         if (nanos > slowNanos) {
-            slow.increment();
+            slowApplies.increment();
             log.warn(
                     "apply request took too long",
                     "took",
@@ -222,7 +221,7 @@ public final class ApplyRecorder {
     }
 
     /** Records that an alarm was raised or disarmed. */
-    void alarm(AlarmMember alarm, boolean isActive) {
+    void recordAlarm(AlarmMember alarm, boolean isActive) {
         String type =
                 alarm.getAlarm() == AlarmType.UNRECOGNIZED
                         ? String.valueOf(alarm.getAlarmValue())
@@ -232,15 +231,13 @@ public final class ApplyRecorder {
         log.warn(isActive ? "alarm raised" : "alarm disarmed", "alarm", type, "from", member);
     }
 
-    /** Records that a lease was granted. */
-    void granted(long ttlSeconds) {
-        granted.increment();
+    void recordLeaseGrant(long ttlSeconds) {
+        leasesGranted.increment();
         leaseTtlSeconds.observe((double) ttlSeconds);
     }
 
-    /** Records that a lease was revoked. */
-    void revoked() {
-        revoked.increment();
+    void recordLeaseRevocation() {
+        leasesRevoked.increment();
     }
 
     Log log() {

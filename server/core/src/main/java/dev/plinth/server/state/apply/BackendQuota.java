@@ -49,14 +49,14 @@ public final class BackendQuota {
 
     /** Whether not even the smallest put is allowed. */
     public boolean isFull() {
-        return !admits(charge(/* keyBytes= */ 1, /* valueBytes= */ 0));
+        return !admits(chargeOf(/* keyBytes= */ 1, /* valueBytes= */ 0));
     }
 
-    public static long charge(PutRequest request) {
-        return charge(request.getKey().size(), request.getValue().size());
+    public static long chargeOf(PutRequest request) {
+        return chargeOf(request.getKey().size(), request.getValue().size());
     }
 
-    static long charge(int keyBytes, int valueBytes) {
+    static long chargeOf(int keyBytes, int valueBytes) {
         return PUT_OVERHEAD_BYTES + keyBytes + valueBytes;
     }
 
@@ -64,17 +64,17 @@ public final class BackendQuota {
      * The charge for a transaction: that of its more expensive branch, including nested
      * transactions.
      */
-    public static long charge(TxnRequest request) {
-        return Math.max(charge(request.getSuccessList()), charge(request.getFailureList()));
+    public static long chargeOf(TxnRequest request) {
+        return Math.max(chargeOf(request.getSuccessList()), chargeOf(request.getFailureList()));
     }
 
-    private static long charge(List<RequestOp> branch) {
+    private static long chargeOf(List<RequestOp> branch) {
         long sum = 0;
         for (RequestOp op : branch) {
             if (op.hasRequestPut()) {
-                sum += charge(op.getRequestPut());
+                sum += chargeOf(op.getRequestPut());
             } else if (op.hasRequestTxn()) {
-                sum += charge(op.getRequestTxn());
+                sum += chargeOf(op.getRequestTxn());
             }
         }
         return sum;

@@ -2,8 +2,8 @@ package dev.plinth.server.state.apply;
 
 /**
  * Lets work on a transaction end early when nobody needs its result. The thread that does the work
- * calls {@link #pass} before each compare and each range request, and between the pieces in which
- * it reads a long interval of keys.
+ * calls {@link #throwIfCancelled} before each compare and each range request, and between the
+ * pieces in which it reads a long interval of keys.
  */
 public interface CancellationCheck {
     /**
@@ -13,5 +13,5 @@ public interface CancellationCheck {
     CancellationCheck NONE = () -> {};
 
     /** Throws an unchecked exception if the work should end. */
-    void pass();
+    void throwIfCancelled();
 }

@@ -27,12 +27,12 @@ final class Comparison {
     private Comparison() {}
 
     static boolean holds(Compare compare, ReadView view, CancellationCheck cancellation) {
-        cancellation.pass();
+        cancellation.throwIfCancelled();
         RangeQuery query = query(compare);
         RangeResult pairs = view.pieceWithin(query, RangeSize.PIECE_COPIED_BYTES);
         if (pairs.size() == 0) {
             return compare.getTarget() != Compare.CompareTarget.VALUE
-                    && satisfied(compare, Long.compare(0, operand(compare)));
+                    && satisfied(compare, Long.compare(0, numericOperand(compare)));
         }
         ValueOperand value =
                 compare.getTarget() == Compare.CompareTarget.VALUE
@@ -42,7 +42,7 @@ final class Comparison {
             if (!pairs.more()) {
                 return true;
             }
-            cancellation.pass();
+            cancellation.throwIfCancelled();
             RangeQuery next = RangeQueries.piece(query, RangeQueries.keyAfter(pairs), PIECE_KEYS);
             pairs = view.pieceWithin(next, RangeSize.PIECE_COPIED_BYTES);
         }
@@ -93,10 +93,10 @@ final class Comparison {
      */
     private static int compareField(Compare compare, RangeResult pairs, int i) {
         return switch (compare.getTarget()) {
-            case VERSION -> Long.compare(pairs.version(i), operand(compare));
-            case CREATE -> Long.compare(pairs.createRevision(i), operand(compare));
-            case MOD -> Long.compare(pairs.modRevision(i), operand(compare));
-            case LEASE -> Long.compare(pairs.lease(i), operand(compare));
+            case VERSION -> Long.compare(pairs.version(i), numericOperand(compare));
+            case CREATE -> Long.compare(pairs.createRevision(i), numericOperand(compare));
+            case MOD -> Long.compare(pairs.modRevision(i), numericOperand(compare));
+            case LEASE -> Long.compare(pairs.lease(i), numericOperand(compare));
             case VALUE, UNRECOGNIZED -> 0;
         };
     }
@@ -131,7 +131,7 @@ final class Comparison {
         }
     }
 
-    private static long operand(Compare compare) {
+    private static long numericOperand(Compare compare) {
         return switch (compare.getTarget()) {
             case VERSION -> compare.getVersion();
             case CREATE -> compare.getCreateRevision();

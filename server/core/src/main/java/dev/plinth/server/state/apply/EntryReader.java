@@ -41,7 +41,7 @@ final class EntryReader {
     private long requestId;
     private String username = "";
     private long authRevision;
-    private int field;
+    private int requestField;
     private int bodyOffset;
     private int bodyLength;
     private @Nullable ByteString extensionChange;
@@ -56,7 +56,7 @@ final class EntryReader {
         requestId = 0;
         username = "";
         authRevision = 0;
-        field = 0;
+        requestField = 0;
         extensionChange = null;
         long legacyId = 0;
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
@@ -74,7 +74,7 @@ final class EntryReader {
                 } else if (number == ExtensionChange.FIELD && delimited) {
                     extensionChange = in.readBytes();
                 } else if (delimited) {
-                    field = number;
+                    requestField = number;
                     bodyLength = in.readRawVarint32();
                     bodyOffset = offset + in.getTotalBytesRead();
                     in.skipRawBytes(bodyLength);
@@ -97,10 +97,11 @@ final class EntryReader {
     }
 
     /**
-     * Whether the field just read, field 2, is the name of a V2 method. Then the whole entry is a
-     * bare V2 request and no {@code InternalRaftRequest}. The other fields of the two messages have
-     * the same wire types, so only field 2 tells them apart. In an {@code InternalRaftRequest} it
-     * holds an embedded V2 request, and no method's name is a valid encoding of one.
+     * Whether the field just read, field 2, is the name of a V2 method. If so, the entry is a bare
+     * V2 request, which is not wrapped in an {@code InternalRaftRequest}. Only field 2 tells these
+     * two messages apart, because their other fields have the same wire types. In an {@code
+     * InternalRaftRequest}, field 2 holds an encoded V2 request, which can never look like a
+     * method's name.
      */
     private boolean isV2MethodName() {
         if (bodyLength > METHOD_BYTES_MAX) {
@@ -141,18 +142,18 @@ final class EntryReader {
     }
 
     /** The field number of the request; 0 if the entry contains none. */
-    int field() {
-        return field;
+    int requestField() {
+        return requestField;
     }
 
     /**
      * Parses the request into {@code write} without copying it. Returns false unless it is one of
      * the simple puts and transactions that {@link PlainWrite} accepts.
      */
-    boolean readInto(PlainWrite write) {
-        return field == InternalRaftRequest.PUT_FIELD_NUMBER
+    boolean tryReadInto(PlainWrite write) {
+        return requestField == InternalRaftRequest.PUT_FIELD_NUMBER
                 ? write.readPut(data, bodyOffset, bodyLength)
-                : field == InternalRaftRequest.TXN_FIELD_NUMBER
+                : requestField == InternalRaftRequest.TXN_FIELD_NUMBER
                         && write.readGuardedPut(data, bodyOffset, bodyLength);
     }
 
@@ -166,7 +167,7 @@ final class EntryReader {
         return data;
     }
 
-    int bodyBytes() {
+    int bodyLength() {
         return bodyLength;
     }
 

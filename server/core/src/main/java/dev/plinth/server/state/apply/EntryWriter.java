@@ -25,20 +25,20 @@ import java.util.Arrays;
  * </pre>
  *
  * <p>The request's bytes are copied once, from the socket's buffer to their place here. The id and
- * the user become known later and are added as the header, for which {@link #reserve} leaves room.
+ * the user become known later and are added as the header, for which {@link #allocate} leaves room.
  * {@link #encode} also takes requests whose field number is above the header's, and puts them after
- * it.
+ * the header.
  */
 public final class EntryWriter {
     /**
      * Bytes of a header with only an id: 2 for the tag, 1 for the length, and 1 + 10 for the id.
      */
-    private static final int ID_HEADER_MAX = 14;
+    private static final int ID_ONLY_HEADER_BYTES = 14;
 
     /** Enough for a header with a user's name of 100 bytes. A longer one costs a copy. */
     private static final int USER_HEADER_BYTES = 128;
 
-    private static final int HEADER = InternalRaftRequest.HEADER_FIELD_NUMBER;
+    private static final int HEADER_FIELD = InternalRaftRequest.HEADER_FIELD_NUMBER;
 
     private EntryWriter() {}
 
@@ -50,13 +50,13 @@ public final class EntryWriter {
      *     header's
      * @param hasUser whether the header will probably name a user
      */
-    public static byte[] reserve(int field, int bodyLength, boolean hasUser) {
-        if (field >= HEADER) {
+    public static byte[] allocate(int field, int bodyLength, boolean hasUser) {
+        if (field >= HEADER_FIELD) {
             throw new IllegalArgumentException("field " + field + " comes after the header");
         }
-        int spare = hasUser ? USER_HEADER_BYTES : ID_HEADER_MAX;
+        int spare = hasUser ? USER_HEADER_BYTES : ID_ONLY_HEADER_BYTES;
         byte[] array = new byte[bodyOffset(field, bodyLength) + bodyLength + spare];
-        var _ = WireFields.putLength(array, 0, field, bodyLength);
+        var _ = WireFields.putTagAndLength(array, 0, field, bodyLength);
         return array;
     }
 
@@ -72,7 +72,7 @@ public final class EntryWriter {
     /** The length of an entry whose request ends at {@code bodyEnd}. */
     public static int length(int bodyEnd, long requestId, Caller caller) {
         int size = headerSize(requestId, caller);
-        return bodyEnd + bodyOffset(HEADER, size) + size;
+        return bodyEnd + bodyOffset(HEADER_FIELD, size) + size;
     }
 
     private static int headerSize(long requestId, Caller caller) {
@@ -87,14 +87,18 @@ public final class EntryWriter {
     }
 
     /** Adds the header. Returns the entry: the same array, unless the header does not fit. */
-    public static byte[] finish(byte[] array, int bodyEnd, long requestId, Caller caller) {
+    public static byte[] appendHeader(byte[] array, int bodyEnd, long requestId, Caller caller) {
         int length = length(bodyEnd, requestId, caller);
         byte[] entry = length <= array.length ? array : Arrays.copyOf(array, length);
-        int at = WireFields.putLength(entry, bodyEnd, HEADER, headerSize(requestId, caller));
+        int at =
+                WireFields.putTagAndLength(
+                        entry, bodyEnd, HEADER_FIELD, headerSize(requestId, caller));
         at = WireFields.putNumber(entry, at, RequestHeader.ID_FIELD_NUMBER, requestId);
         if (!caller.user().isEmpty()) {
             byte[] user = caller.user().getBytes(UTF_8);
-            at = WireFields.putLength(entry, at, RequestHeader.USERNAME_FIELD_NUMBER, user.length);
+            at =
+                    WireFields.putTagAndLength(
+                            entry, at, RequestHeader.USERNAME_FIELD_NUMBER, user.length);
             System.arraycopy(user, 0, entry, at, user.length);
             at += user.length;
         }
@@ -109,14 +113,14 @@ public final class EntryWriter {
         byte[] entry =
                 new byte
                         [CodedOutputStream.computeMessageSize(field, request)
-                                + CodedOutputStream.computeMessageSize(HEADER, header)];
+                                + CodedOutputStream.computeMessageSize(HEADER_FIELD, header)];
         CodedOutputStream out = CodedOutputStream.newInstance(entry);
         try {
-            if (field < HEADER) {
+            if (field < HEADER_FIELD) {
                 out.writeMessage(field, request);
             }
-            out.writeMessage(HEADER, header);
-            if (field > HEADER) {
+            out.writeMessage(HEADER_FIELD, header);
+            if (field > HEADER_FIELD) {
                 out.writeMessage(field, request);
             }
             out.checkNoSpaceLeft();

@@ -11,10 +11,10 @@ import dev.plinth.server.state.result.RefusedException;
  * Applies a change to an extension's own replicated state, such as the catalog of keyspaces. Alarms
  * and permissions do not restrict it.
  *
- * <p>The log entry for such a change is a request for the list of alarms, with the change in an
- * extra field. So etcd and earlier releases of Plinth apply it without any effect. The extra field
- * is outside the request, and the bytes of a client are always inside the request. So no client can
- * make such an entry.
+ * <p>The log entry for such a change looks like a request for the list of alarms, so etcd and
+ * earlier releases of Plinth apply it without any effect. The change is in an extra field of the
+ * enclosing {@code InternalRaftRequest}. No client can forge such an entry, because a client's
+ * bytes only go into the nested request.
  */
 public interface ExtensionChange {
     /**
@@ -30,7 +30,7 @@ public interface ExtensionChange {
     static byte[] entry(long requestId, ByteString content) {
         UnknownFieldSet.Field field =
                 UnknownFieldSet.Field.newBuilder().addLengthDelimited(content).build();
-        ByteString added =
+        ByteString extraField =
                 UnknownFieldSet.newBuilder().addField(FIELD, field).build().toByteString();
         byte[] request =
                 EntryWriter.encode(
@@ -39,6 +39,6 @@ public interface ExtensionChange {
                         RequestHeader.newBuilder().setID(requestId).build());
         // The extra field comes first, because earlier releases treat the last field that they find
         // as the request.
-        return added.concat(ByteString.copyFrom(request)).toByteArray();
+        return extraField.concat(ByteString.copyFrom(request)).toByteArray();
     }
 }

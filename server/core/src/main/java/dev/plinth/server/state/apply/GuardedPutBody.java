@@ -11,8 +11,9 @@ import dev.plinth.server.state.result.ResponseBody;
 import java.io.IOException;
 
 /**
- * The response of a transaction that has succeeded and made one put, at this revision. That is
- * Kubernetes' usual write, so this encodes the protobuf fields directly, without building messages.
+ * The response to a <i>guarded put</i> that has succeeded at this revision: a transaction that
+ * compares, and then makes one put. That is Kubernetes' usual write, so this encodes the protobuf
+ * fields directly, without building messages.
  */
 record GuardedPutBody(long revision) implements ResponseBody.WithMessage {
     @Override
@@ -24,8 +25,8 @@ record GuardedPutBody(long revision) implements ResponseBody.WithMessage {
     @Override
     public void writeTo(CodedOutputStream out) throws IOException {
         out.writeBool(TxnResponse.SUCCEEDED_FIELD_NUMBER, true);
-        // Three nested messages follow. Each length leaves out the bytes up to and including
-        // itself.
+        // Three nested messages follow, which all end where the body ends. So each length is the
+        // body's size minus the bytes before that message's content.
         beginMessage(TxnResponse.RESPONSES_FIELD_NUMBER, size() - 4, out);
         beginMessage(ResponseOp.RESPONSE_PUT_FIELD_NUMBER, size() - 6, out);
         beginMessage(PutResponse.HEADER_FIELD_NUMBER, size() - 8, out);

@@ -9,8 +9,8 @@ import java.util.TreeMap;
 /**
  * A set of half-open key intervals.
  *
- * <p>Intervals that overlap or touch are merged when added, so {@link #add} and {@link #holds} take
- * logarithmic time. Not thread-safe.
+ * <p>Intervals that overlap or touch are merged when added, so {@link #add} and {@link #contains}
+ * take logarithmic time. Not thread-safe.
  */
 final class KeyIntervals {
     static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
@@ -30,6 +30,7 @@ final class KeyIntervals {
         }
         ByteString from = begin;
         ByteString to = end;
+        // Absorb each interval that overlaps or touches the new one, from right to left.
         Map.Entry<ByteString, ByteString> near = endByBegin.floorEntry(end);
         while (near != null && order.compare(near.getValue(), begin) >= 0) {
             endByBegin.remove(near.getKey());
@@ -54,9 +55,9 @@ final class KeyIntervals {
      * Whether any of the keys is in an interval. Iterates over the intervals or the keys, whichever
      * are fewer.
      */
-    boolean holdAnyOf(NavigableSet<ByteString> keys) {
+    boolean containsAnyOf(NavigableSet<ByteString> keys) {
         if (keys.size() <= endByBegin.size()) {
-            return keys.stream().anyMatch(this::holds);
+            return keys.stream().anyMatch(this::contains);
         }
         for (Map.Entry<ByteString, ByteString> interval : endByBegin.entrySet()) {
             ByteString first = keys.ceiling(interval.getKey());
@@ -68,7 +69,7 @@ final class KeyIntervals {
     }
 
     /** Whether the key is in one of the intervals. */
-    boolean holds(ByteString key) {
+    boolean contains(ByteString key) {
         Map.Entry<ByteString, ByteString> near = endByBegin.floorEntry(key);
         return near != null && order.compare(key, near.getValue()) < 0;
     }

@@ -17,7 +17,7 @@ public final class MvccRefusals {
             case LEASE_EXISTS -> RefusedException.of(EtcdError.LEASE_EXISTS);
             case LEASE_TTL_TOO_LARGE -> RefusedException.of(EtcdError.LEASE_TTL_TOO_LARGE);
             case NOT_PRIMARY_LESSOR, DUPLICATE_WATCH_ID, EMPTY_WATCH_RANGE ->
-                    RefusedException.unmapped(String.valueOf(e.getMessage()));
+                    RefusedException.withUnknownStatus(String.valueOf(e.getMessage()));
         };
     }
 }

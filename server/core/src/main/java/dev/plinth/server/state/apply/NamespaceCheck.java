@@ -21,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  * Rejects writes that would exceed the quota of a key prefix, which the code calls a namespace.
  * Writes that do not increase the usage are always allowed.
  *
- * <p>This class has no state of its own. It checks a write against the write view when its entry is
- * applied, and may check it against any view before it is proposed. The result depends only on the
- * view and its usage counts, so all members decide the same way.
+ * <p>This class has no state of its own. A write is checked when its entry is applied, against the
+ * view of the store that it is about to change. It may also be checked before it is proposed,
+ * against any view. The result depends only on the view and its usage counts, so all members decide
+ * the same way.
  */
 public final class NamespaceCheck {
     private final NamespaceQuotas quotas;
@@ -40,8 +41,9 @@ public final class NamespaceCheck {
         if (key == null || request.getIgnoreValue() || !quotas.concerns(key)) {
             return;
         }
-        long before = view.liveKeys().sizeOf(key);
-        refuseIfExceeded(quotas.excess(key, before, (long) key.length + request.getValue().size()));
+        long sizeBefore = view.liveKeys().sizeOf(key);
+        refuseIfExceeded(
+                quotas.excess(key, sizeBefore, (long) key.length + request.getValue().size()));
     }
 
     /** Checks a transaction, following the branches that its compares choose in this view. */
@@ -54,7 +56,8 @@ public final class NamespaceCheck {
 
     /**
      * Checks a transaction as a whole: only the usage at its end matters. Deletions are only
-     * counted if the puts do not fit without them.
+     * counted if the puts do not fit without them. {@code path} has the branches that the compares
+     * have chosen.
      */
     void check(TxnRequest request, ReadView view, TxnPath path) throws RefusedException {
         if (quotas.isEmpty()) {
@@ -80,7 +83,7 @@ public final class NamespaceCheck {
 
     private static void plan(
             TxnRequest request, TxnPath path, PlannedChanges changes, boolean withDeletions) {
-        for (RequestOp op : TxnPath.branch(request, path.take())) {
+        for (RequestOp op : TxnPath.branch(request, path.nextSucceeded())) {
             switch (op.getRequestCase()) {
                 case REQUEST_PUT -> {
                     PutRequest put = op.getRequestPut();

@@ -38,7 +38,7 @@ public final class OperationMetrics {
     }
 
     /** The number of ranges, puts and deletes so far. */
-    public long count() {
+    public long operationCount() {
         return ranges.value() + puts.value() + deletes.value();
     }
 
@@ -47,16 +47,16 @@ public final class OperationMetrics {
     }
 
     /** Counts one range. */
-    public void range() {
+    public void recordRange() {
         ranges.increment();
     }
 
-    void put(PutRequest request) {
+    void recordPut(PutRequest request) {
         endStep(countPut(request));
     }
 
     /** Counts a put without options, and the compare that may have guarded it. */
-    void plainPut(long bytes, boolean isGuarded) {
+    void recordPlainPut(long bytes, boolean isGuarded) {
         puts.increment();
         putBytes.add(bytes);
         if (isGuarded) {
@@ -64,18 +64,18 @@ public final class OperationMetrics {
         }
     }
 
-    void delete(DeleteRangeRequest request) {
+    void recordDelete(DeleteRangeRequest request) {
         endStep(countDelete(request));
     }
 
     /** Counts the deletes of a lease's keys. */
-    void revoke(int keys) {
+    void recordRevoke(int keys) {
         deletes.add(keys);
         endStep(keys);
     }
 
     /** Counts a transaction that contains only ranges, which is a single step. */
-    void readTxn(TxnRequest request, TxnPath path) {
+    void recordReadTxn(TxnRequest request, TxnPath path) {
         path.rewind();
         endStep(countRanges(path.lookups()) + countBranch(request, path));
     }
@@ -84,19 +84,19 @@ public final class OperationMetrics {
      * Counts a transaction with writes. Its compares and checks are one step, and the operations of
      * its branches are another.
      */
-    void writeTxn(TxnRequest request, TxnPath path) {
+    void recordWriteTxn(TxnRequest request, TxnPath path) {
         path.rewind();
         endStep(countRanges(path.lookups()));
         endStep(countBranch(request, path));
     }
 
-    /** Counts the compares and checks of a transaction that these checks have refused. */
-    void refusedTxn(TxnPath path) {
+    /** Counts the lookups that the compares and checks of a refused transaction have made. */
+    void recordRefusedTxn(TxnPath path) {
         endStep(countRanges(path.lookups()));
     }
 
     /** Counts the value that a put with {@code ignore_value} writes again. */
-    void keptValue(int bytes) {
+    void recordKeptValue(int bytes) {
         putBytes.add(bytes);
     }
 
@@ -112,7 +112,7 @@ public final class OperationMetrics {
      */
     private int countBranch(TxnRequest request, TxnPath path) {
         int operations = 0;
-        for (RequestOp op : TxnPath.branch(request, path.take())) {
+        for (RequestOp op : TxnPath.branch(request, path.nextSucceeded())) {
             operations +=
                     switch (op.getRequestCase()) {
                         case REQUEST_RANGE -> countRanges(1);

@@ -45,12 +45,12 @@ public final class RangeBody implements DirectBody {
      * A part of a response that is not the last one. It has only the pairs, without the fields
      * {@code more} and {@code count}.
      */
-    public static RangeBody pairs(RangeResult result) {
+    public static RangeBody pairsOnly(RangeResult result) {
         return new RangeBody(result, /* more= */ false, /* count= */ 0);
     }
 
     /** The last part of a response, with the number of keys in the whole interval. */
-    public static RangeBody last(RangeResult result, long count) {
+    public static RangeBody lastPart(RangeResult result, long count) {
         return new RangeBody(result, result.more(), count);
     }
 
@@ -113,7 +113,8 @@ public final class RangeBody implements DirectBody {
             if (written < pairs && bytes < bytesMax) {
                 write(pair, out, direct);
             } else {
-                writeLast(result, pair, out, direct);
+                // This is the last pair to write.
+                writeAndVerifyPages(result, pair, out, direct);
             }
         }
         return written;
@@ -135,7 +136,7 @@ public final class RangeBody implements DirectBody {
      * pages. That byte may complete a message whose other bytes are already on their way to the
      * client.
      */
-    private static void writeLast(
+    private static void writeAndVerifyPages(
             RangeResult result,
             ByteBuffer bytes,
             CodedOutputStream out,
@@ -160,13 +161,13 @@ public final class RangeBody implements DirectBody {
      * @param from how many bytes of the pair were written by earlier calls
      * @return how many bytes of the pair were written in all, including those of earlier calls
      */
-    public static int writePart(RangeResult result, int from, int bytesMax, CodedOutputStream out)
-            throws IOException {
+    public static int writePartOfFirstPair(
+            RangeResult result, int from, int bytesMax, CodedOutputStream out) throws IOException {
         if (from == 0) {
             writeTagAndLength(result, 0, out);
         }
         int part = Math.min(bytesMax, result.encodedSize(0) - from);
-        writeLast(
+        writeAndVerifyPages(
                 result,
                 result.encoded(0).asSlice(from, part).asByteBuffer(),
                 out,

@@ -12,7 +12,10 @@ import java.util.Arrays;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Converts clients' range requests to queries of the store. */
+/**
+ * Converts clients' range requests to queries of the store. It also derives other queries from
+ * these, such as the query for one piece of a long range.
+ */
 public final class RangeQueries {
     private static final byte[] OPEN_END = {};
 
@@ -47,12 +50,12 @@ public final class RangeQueries {
      */
     public static RangeQuery withLeasesIf(BooleanSupplier showsLeases, RangeQuery query) {
         return query.keys() == KeysOnly.FROM_INDEX && showsLeases.getAsBoolean()
-                ? with(KeysOnly.VALUE_CLEARED, query)
+                ? withKeysOnly(KeysOnly.VALUE_CLEARED, query)
                 : query;
     }
 
     /** The query, with another choice of what to return of each pair. */
-    public static RangeQuery with(KeysOnly keys, RangeQuery query) {
+    public static RangeQuery withKeysOnly(KeysOnly keys, RangeQuery query) {
         return keys == query.keys()
                 ? query
                 : new RangeQuery(

@@ -7,8 +7,8 @@ import dev.plinth.mvcc.ReadView;
 
 /**
  * Measures the number and size of the key-value pairs that a range returns, without holding them,
- * so that memory can be reserved for the response. It can read the range in pieces, each through
- * another view, so it needs little memory and keeps no view open for long. Not thread-safe.
+ * so that memory can be reserved for the response. It can read the range in pieces, each through a
+ * new {@link ReadView}, so it needs little memory and keeps no view open for long. Not thread-safe.
  */
 public final class RangeSize {
     /**
@@ -24,24 +24,27 @@ public final class RangeSize {
     public static final int UNCHARGED_COPIED_BYTES = 2 << 20;
 
     /** The heap for the objects of a decoded pair, without its bytes. */
-    public static final int DECODED_BYTES = 112;
+    public static final int DECODED_PAIR_OVERHEAD_BYTES = 112;
 
     private static final int PIECE_KEYS = 512;
 
     private final RangeQuery query;
 
     /** The key at which the next piece begins. */
-    private byte[] from;
+    private byte[] nextKey;
 
     private long pairs;
     private long bytes;
     private int largestPairBytes;
     private boolean more;
 
-    /** Starts with no pairs. For a query that is not in key order, pieces ignore its limit. */
+    /**
+     * Starts with no pairs. If the query is not in key order, its limit is ignored and the whole
+     * range is measured.
+     */
     public RangeSize(RangeQuery query) {
         this.query = query;
-        this.from = query.key();
+        this.nextKey = query.key();
     }
 
     /** Measures a result that has already been read. */
@@ -55,13 +58,13 @@ public final class RangeSize {
     public boolean addPiece(ReadView view) {
         boolean isLimited = RangeQueries.isInKeyOrder(query) && query.limit() > 0;
         long left = isLimited ? query.limit() - pairs : Long.MAX_VALUE;
-        RangeQuery next = RangeQueries.piece(query, from, Math.min(left, PIECE_KEYS));
+        RangeQuery next = RangeQueries.piece(query, nextKey, Math.min(left, PIECE_KEYS));
         RangeResult piece = view.pieceWithin(next, PIECE_COPIED_BYTES);
         add(piece);
         if (!more || piece.size() == left) {
             return false;
         }
-        from = RangeQueries.keyAfter(piece);
+        nextKey = RangeQueries.keyAfter(piece);
         return true;
     }
 
@@ -86,21 +89,21 @@ public final class RangeSize {
 
     /** The heap that the pairs need once they are decoded into messages. */
     public long decodedBytes() {
-        return bytes + pairs * DECODED_BYTES;
+        return bytes + pairs * DECODED_PAIR_OVERHEAD_BYTES;
     }
 
     /**
-     * An upper bound for the bytes that the query copies to the heap while it holds {@code keys} of
+     * An upper bound for the bytes that the query copies to the heap while it holds this many of
      * the measured pairs. Only keys-only queries make copies.
      */
-    public long copiedBytes(long keys) {
+    public long copiedBytes(long heldPairs) {
         return query.keys() == RangeQuery.KeysOnly.NO
                 ? 0
-                : Math.min(bytes, keys * largestPairBytes);
+                : Math.min(bytes, heldPairs * largestPairBytes);
     }
 
     /** Whether the pairs were measured with or without their values. */
-    public RangeQuery.KeysOnly keys() {
+    public RangeQuery.KeysOnly keysOnly() {
         return query.keys();
     }
 

@@ -11,19 +11,19 @@ public final class RemoteWriteCounter {
 
     private final AtomicLong entries = new AtomicLong();
     private final AtomicLong bytes = new AtomicLong();
-    private volatile long ownMember = UNKNOWN;
+    private volatile long ownIdPrefix = UNKNOWN;
 
     /**
      * Begins to count. The argument is the ID of any request of this member, from which the counter
      * learns to recognize this member's own requests.
      */
-    public void countBeside(long ownRequestId) {
-        ownMember = ownRequestId >>> MEMBER_SHIFT;
+    public void startCounting(long ownRequestId) {
+        ownIdPrefix = ownRequestId >>> MEMBER_SHIFT;
     }
 
     /** Counts a request if another member has proposed it. Only the apply loop may call this. */
-    void applied(long requestId, int requestBytes) {
-        long own = ownMember;
+    void countIfRemote(long requestId, int requestBytes) {
+        long own = ownIdPrefix;
         if (own != UNKNOWN && requestId >>> MEMBER_SHIFT != own) {
             entries.lazySet(entries.get() + 1);
             bytes.lazySet(bytes.get() + requestBytes);

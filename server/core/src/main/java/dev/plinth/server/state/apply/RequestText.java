@@ -22,22 +22,25 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Formats requests for the log, without values, passwords and tokens; for values, it shows their
- * size. The format is etcd's, which operators and their tools know.
+ * Formats requests for log messages. It leaves out passwords and tokens, and shows only the size of
+ * a value. The format is etcd's, which operators and their tools know.
  */
 public final class RequestText {
     private RequestText() {}
 
-    /** Formats a request from an entry of the raft log. */
+    /**
+     * Formats a request from a raft entry. {@code field} is its field number in {@link
+     * InternalRaftRequest}.
+     */
     static String of(long requestId, int field, ByteString body) {
         String header = "header:<ID:" + Long.toUnsignedString(requestId) + " > ";
         try {
             return header
                     + switch (field) {
                         case InternalRaftRequest.PUT_FIELD_NUMBER ->
-                                "put:<" + put(PutRequest.parseFrom(body)) + ">";
+                                "put:<" + formatPut(PutRequest.parseFrom(body)) + ">";
                         case InternalRaftRequest.TXN_FIELD_NUMBER ->
-                                "txn:<" + txn(parseTxn(body)) + ">";
+                                "txn:<" + formatTxn(parseTxn(body)) + ">";
                         case InternalRaftRequest.LEASE_GRANT_FIELD_NUMBER -> {
                             LeaseGrantRequest grant = LeaseGrantRequest.parseFrom(body);
                             yield String.format(
@@ -61,7 +64,7 @@ public final class RequestText {
                                 "auth_user_change_password:<name:"
                                         + AuthUserChangePasswordRequest.parseFrom(body).getName()
                                         + ">";
-                        default -> other(field, body);
+                        default -> formatOther(field, body);
                     };
         } catch (InvalidProtocolBufferException e) {
             return header + "undecodable";
@@ -74,7 +77,8 @@ public final class RequestText {
         return TxnRequest.parser().parseFrom(in);
     }
 
-    private static String other(int field, ByteString body) throws InvalidProtocolBufferException {
+    private static String formatOther(int field, ByteString body)
+            throws InvalidProtocolBufferException {
         var descriptor = InternalRaftRequest.getDescriptor().findFieldByNumber(field);
         if (descriptor == null) {
             return "unknown";
@@ -91,8 +95,8 @@ public final class RequestText {
     /** Formats any client request on one line. Omits values and secrets. */
     public static String oneLine(Object request) {
         return switch (request) {
-            case PutRequest put -> put(put);
-            case TxnRequest txn -> txn(txn);
+            case PutRequest put -> formatPut(put);
+            case TxnRequest txn -> formatTxn(txn);
             case AuthenticateRequest login -> "name:" + login.getName();
             case AuthUserAddRequest add -> "name:" + add.getName();
             case AuthUserChangePasswordRequest change -> "name:" + change.getName();
@@ -110,7 +114,7 @@ public final class RequestText {
         };
     }
 
-    private static String put(PutRequest put) {
+    private static String formatPut(PutRequest put) {
         StringBuilder text = new StringBuilder();
         text.append("key:").append(quoted(put.getKey()));
         text.append(" value_size:").append(put.getValue().size());
@@ -120,7 +124,7 @@ public final class RequestText {
         return text.append(' ').toString();
     }
 
-    private static String txn(TxnRequest txn) {
+    private static String formatTxn(TxnRequest txn) {
         StringBuilder text = new StringBuilder();
         appendTxn(text, txn);
         return text.toString();
@@ -144,7 +148,9 @@ public final class RequestText {
             text.append(branch).append(":<");
             switch (op.getRequestCase()) {
                 case REQUEST_PUT ->
-                        text.append("request_put:<").append(put(op.getRequestPut())).append("> ");
+                        text.append("request_put:<")
+                                .append(formatPut(op.getRequestPut()))
+                                .append("> ");
                 case REQUEST_TXN -> {
                     text.append("request_txn:<");
                     appendTxn(text, op.getRequestTxn());

@@ -31,13 +31,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RequestValidator {
     /**
-     * How deep the messages in a request may be nested. Each level of nested transactions takes two
-     * messages. An etcd member with default flags accepts 127 levels of transactions, and all
-     * members must read them from the log.
+     * How deep the protobuf messages in a request may be nested. Each level of nested transactions
+     * takes two messages. The limit is high because an etcd member with default flags accepts 127
+     * levels of transactions, and all members must be able to read such a request from the log.
      */
     public static final int NESTED_MESSAGES_MAX = 1000;
 
-    private static final byte[] QUOTA_SPACE = NamespaceQuotas.SPACE.getBytes(UTF_8);
+    private static final byte[] QUOTA_KEY_PREFIX = NamespaceQuotas.SPACE.getBytes(UTF_8);
 
     private final int txnOperationsMax;
 
@@ -89,12 +89,12 @@ public final class RequestValidator {
     }
 
     /**
-     * Whether the key begins with {@link #QUOTA_SPACE}. The value of such a key sets the quota of a
-     * key prefix.
+     * Whether the key begins with {@link #QUOTA_KEY_PREFIX}. The value of such a key sets the quota
+     * of a key prefix.
      */
     private static boolean isQuotaKey(byte[] array, int start, int end) {
-        int prefixEnd = Math.min(end, start + QUOTA_SPACE.length);
-        return Arrays.equals(array, start, prefixEnd, QUOTA_SPACE, 0, QUOTA_SPACE.length);
+        int prefixEnd = Math.min(end, start + QUOTA_KEY_PREFIX.length);
+        return Arrays.equals(array, start, prefixEnd, QUOTA_KEY_PREFIX, 0, QUOTA_KEY_PREFIX.length);
     }
 
     /** Whether a put of this key, without options, is valid whatever its value and lease are. */
@@ -148,15 +148,15 @@ public final class RequestValidator {
     }
 
     /**
-     * @param allowed the maximum length of the list of compares and of each branch. For a nested
-     *     transaction, it is reduced by the longest of these lists in the enclosing one
+     * @param listSizeMax the maximum length of the list of compares and of each branch. For a
+     *     nested transaction, it is reduced by the longest of these lists in the enclosing one
      */
-    private int checkOperations(TxnRequest request, int allowed) throws RefusedException {
-        int operations =
+    private int checkOperations(TxnRequest request, int listSizeMax) throws RefusedException {
+        int longestListSize =
                 Math.max(
                         request.getCompareCount(),
                         Math.max(request.getSuccessCount(), request.getFailureCount()));
-        if (operations > allowed) {
+        if (longestListSize > listSizeMax) {
             throw RefusedException.of(EtcdError.TOO_MANY_OPERATIONS);
         }
         for (Compare compare : request.getCompareList()) {
@@ -165,11 +165,11 @@ public final class RequestValidator {
             }
         }
         return request.getCompareCount()
-                + checkBranch(request.getSuccessList(), allowed - operations)
-                + checkBranch(request.getFailureList(), allowed - operations);
+                + checkBranch(request.getSuccessList(), listSizeMax - longestListSize)
+                + checkBranch(request.getFailureList(), listSizeMax - longestListSize);
     }
 
-    private int checkBranch(List<RequestOp> branch, int nestedAllowed) throws RefusedException {
+    private int checkBranch(List<RequestOp> branch, int nestedListSizeMax) throws RefusedException {
         int operations = branch.size();
         for (RequestOp op : branch) {
             switch (op.getRequestCase()) {
@@ -177,7 +177,7 @@ public final class RequestValidator {
                 case REQUEST_PUT -> check(op.getRequestPut());
                 case REQUEST_DELETE_RANGE -> check(op.getRequestDeleteRange());
                 case REQUEST_TXN ->
-                        operations += checkOperations(op.getRequestTxn(), nestedAllowed);
+                        operations += checkOperations(op.getRequestTxn(), nestedListSizeMax);
                 // etcd also answers an empty operation with "key not found".
                 case REQUEST_NOT_SET -> throw RefusedException.of(EtcdError.KEY_NOT_FOUND);
             }

@@ -13,20 +13,20 @@ import org.jspecify.annotations.Nullable;
  */
 final class ResponseMemoryCheck {
     /**
-     * Smaller responses are built without asking the memory budget. They take less memory than
-     * their calls do anyway.
+     * Responses up to this size are built without asking the memory budget, because the call itself
+     * takes more memory than that.
      */
-    private static final int UNASKED_BYTES = 4 << 10;
+    private static final int UNCHECKED_BYTES_MAX = 4 << 10;
 
-    private final LongPredicate mayReturn;
-    private long bytes;
+    private final LongPredicate hasMemoryFor;
+    private long responseBytes;
     private boolean isExceeded;
 
     /**
-     * @param mayReturn whether there is memory for a response of so many bytes
+     * @param hasMemoryFor whether there is memory for a response of so many bytes
      */
-    ResponseMemoryCheck(LongPredicate mayReturn) {
-        this.mayReturn = mayReturn;
+    ResponseMemoryCheck(LongPredicate hasMemoryFor) {
+        this.hasMemoryFor = hasMemoryFor;
     }
 
     /** Reads pairs for the response; null if there is no room for them or for earlier ones. */
@@ -37,10 +37,10 @@ final class ResponseMemoryCheck {
         while (!isExceeded) {
             RangeResult result = view.rangeWithin(query, copiedMax);
             if (result != null) {
-                return add(result) ? result : null;
+                return tryAdd(result) ? result : null;
             }
             copiedMax *= 2;
-            isExceeded = !mayReturn.test(bytes + copiedMax);
+            isExceeded = !hasMemoryFor.test(responseBytes + copiedMax);
         }
         return null;
     }
@@ -49,11 +49,14 @@ final class ResponseMemoryCheck {
      * Adds the pairs to the size of the current response, and returns whether there is memory for
      * it.
      */
-    boolean add(RangeResult result) {
+    boolean tryAdd(RangeResult result) {
         for (int i = 0; i < result.size(); i++) {
-            bytes += (long) result.encodedSize(i) + RangeSize.DECODED_BYTES;
+            responseBytes += (long) result.encodedSize(i) + RangeSize.DECODED_PAIR_OVERHEAD_BYTES;
         }
-        isExceeded = isExceeded || (bytes > UNASKED_BYTES && !mayReturn.test(bytes));
+        isExceeded =
+                isExceeded
+                        || (responseBytes > UNCHECKED_BYTES_MAX
+                                && !hasMemoryFor.test(responseBytes));
         return !isExceeded;
     }
 
@@ -61,9 +64,9 @@ final class ResponseMemoryCheck {
      * Resets the count for the next response. Returns whether the current one lacks pairs because
      * there was no memory for them.
      */
-    boolean end() {
+    boolean getAndResetExceeded() {
         boolean lacksPairs = isExceeded;
-        bytes = 0;
+        responseBytes = 0;
         isExceeded = false;
         return lacksPairs;
     }

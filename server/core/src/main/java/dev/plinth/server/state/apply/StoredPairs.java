@@ -12,7 +12,7 @@ import java.lang.foreign.ValueLayout;
 final class StoredPairs {
     private StoredPairs() {}
 
-    static KeyValue message(RangeResult result, int i) {
+    static KeyValue decodePair(RangeResult result, int i) {
         // The key and the value point into this one copy. Without aliasing, the parser would make
         // up to three copies.
         byte[] copy = result.encoded(i).toArray(ValueLayout.JAVA_BYTE);
@@ -21,8 +21,8 @@ final class StoredPairs {
         try {
             return KeyValue.parseFrom(in);
         } catch (IOException e) {
-            // If the database page was damaged after its checksum was verified, this throws an
-            // error that names the page.
+            // The page may have been damaged since its checksum was verified. If so, recheck()
+            // throws a better error, which names the page.
             result.recheck();
             throw new IllegalStateException(
                     "stored pair at revision " + result.modRevision(i) + " is damaged", e);
@@ -32,7 +32,7 @@ final class StoredPairs {
     static RangeResponse.Builder response(RangeResult result) {
         RangeResponse.Builder response = RangeResponse.newBuilder();
         for (int i = 0; i < result.size(); i++) {
-            response.addKvs(message(result, i));
+            response.addKvs(decodePair(result, i));
         }
         // Throws if any of the pairs came from a damaged page.
         result.recheck();

@@ -32,11 +32,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Executes puts, deletes, ranges and transactions on a view of the store.
  *
- * <p>A transaction runs in three passes. First come all compares on the chosen path, including
- * nested ones, using the state before the transaction. Then come all checks that could reject
- * something on that path. Then come the operations, each of which sees the previous ones' writes.
- * So nothing is rejected after the first change, and all members decide the same way, including
- * those that do not need the result.
+ * <p>A transaction runs in three passes. The first evaluates the compares, including nested ones,
+ * on the state before the transaction. The branches that they choose are its <em>path</em>. The
+ * second pass runs all checks that could reject an operation on that path. The third executes the
+ * operations, each of which sees the previous ones' writes. So nothing is rejected after the first
+ * change, and all members decide the same way, including those that do not need the result.
  *
  * <p>Only the member that responds reads the key-value pairs for the response. So what a write does
  * must not depend on whether these pairs are on a damaged page, or on whether there is memory for
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TxnExecutor {
     private final Lessor lessor;
-    private final NamespaceCheck namespaces;
+    private final NamespaceCheck namespaceQuotas;
     private final OperationMetrics metrics;
 
     /**
@@ -59,18 +59,18 @@ public final class TxnExecutor {
     private BooleanSupplier showsLeases = () -> false;
 
     /** Creates an executor whose responses to writes may have any size. */
-    public TxnExecutor(Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics) {
-        this(lessor, namespaces, metrics, new ResponseMemoryCheck(_ -> true));
+    public TxnExecutor(Lessor lessor, NamespaceCheck namespaceQuotas, OperationMetrics metrics) {
+        this(lessor, namespaceQuotas, metrics, new ResponseMemoryCheck(_ -> true));
     }
 
     TxnExecutor(
             Lessor lessor,
-            NamespaceCheck namespaces,
+            NamespaceCheck namespaceQuotas,
             OperationMetrics metrics,
             ResponseMemoryCheck responseMemory) {
         this.responseMemory = responseMemory;
         this.lessor = lessor;
-        this.namespaces = namespaces;
+        this.namespaceQuotas = namespaceQuotas;
         this.metrics = metrics;
     }
 
@@ -98,12 +98,12 @@ public final class TxnExecutor {
             checkKeyExistsIfNeeded(request, view);
         } catch (RefusedException e) {
             // The failed lookup of the key counts as a range.
-            metrics.range();
+            metrics.recordRange();
             throw e;
         }
-        namespaces.check(request, view);
+        namespaceQuotas.check(request, view);
         KeyValue previous = executePut(request, view, withPairs);
-        metrics.put(request);
+        metrics.recordPut(request);
         return new ApplyResult.Done(
                 view.revision(),
                 previous == null
@@ -118,7 +118,7 @@ public final class TxnExecutor {
      */
     public ApplyResult.Done delete(DeleteRangeRequest request, WriteView view, boolean withPairs) {
         DeleteRangeResponse response = executeDelete(request, view, withPairs).build();
-        metrics.delete(request);
+        metrics.recordDelete(request);
         return new ApplyResult.Done(view.revision(), ResponseBody.of(response));
     }
 
@@ -131,20 +131,20 @@ public final class TxnExecutor {
     public ApplyResult.Done write(TxnRequest request, WriteView view, boolean isAwaited)
             throws RefusedException {
         TxnPath path = chooseAndCheckPath(request, view, CancellationCheck.NONE);
-        namespaces.check(request, view, path);
+        namespaceQuotas.check(request, view, path);
         ResponseBody body = ResponseBody.EMPTY;
         if (isAwaited) {
             body = ResponseBody.of(execute(request, view, path).build());
         } else {
             executeWithoutResponse(request, view, path);
         }
-        metrics.writeTxn(request, path);
+        metrics.recordWriteTxn(request, path);
         return new ApplyResult.Done(view.revision(), body);
     }
 
     /** Makes the changes of {@link #execute}, without a response. */
     private void executeWithoutResponse(TxnRequest request, WriteView view, TxnPath path) {
-        for (RequestOp op : TxnPath.branch(request, path.take())) {
+        for (RequestOp op : TxnPath.branch(request, path.nextSucceeded())) {
             switch (op.getRequestCase()) {
                 case REQUEST_PUT -> executePut(op.getRequestPut(), view, /* withPairs= */ false);
                 case REQUEST_DELETE_RANGE ->
@@ -164,27 +164,28 @@ public final class TxnExecutor {
     public ApplyResult.Done read(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
         return new ApplyResult.Done(
-                view.revision(), ResponseBody.of(response(request, view, cancellation)));
+                view.revision(), ResponseBody.of(readAsMessage(request, view, cancellation)));
     }
 
     /** Like {@link #read}, but returns the response as a message without a header. */
-    public TxnResponse response(TxnRequest request, ReadView view, CancellationCheck cancellation)
+    public TxnResponse readAsMessage(
+            TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
         TxnPath path = chooseAndCheckPath(request, view, cancellation);
-        boolean succeeded = path.take();
+        boolean succeeded = path.nextSucceeded();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
-            cancellation.pass();
+            cancellation.throwIfCancelled();
             RangeResponse range = rangeResponse(view.range(query(op.getRequestRange())), view);
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
         }
-        metrics.readTxn(request, path);
+        metrics.recordReadTxn(request, path);
         return response.build();
     }
 
     /**
-     * Returns and forgets the error of the damaged page that has left the result of the last write
-     * incomplete; null if there is none.
+     * Returns and clears the error if a damaged page has left the last write's result incomplete.
+     * Otherwise returns null.
      */
     DatabaseException.@Nullable Corrupted takeDamagedPage() {
         DatabaseException.Corrupted taken = damagedPage;
@@ -216,7 +217,7 @@ public final class TxnExecutor {
         try {
             check(request, view, path);
         } catch (RefusedException e) {
-            metrics.refusedTxn(path);
+            metrics.recordRefusedTxn(path);
             throw e;
         }
         path.rewind();
@@ -234,14 +235,14 @@ public final class TxnExecutor {
      * error of a transaction with several faults, and never the state.
      */
     private void check(TxnRequest request, ReadView view, TxnPath path) throws RefusedException {
-        for (RequestOp op : TxnPath.branch(request, path.take())) {
+        for (RequestOp op : TxnPath.branch(request, path.nextSucceeded())) {
             switch (op.getRequestCase()) {
                 case REQUEST_PUT -> {
                     PutRequest put = op.getRequestPut();
                     checkLease(put);
                     if (needsExistingKey(put) || put.getPrevKv()) {
                         // For the metrics, the lookup of the existing pair counts as a range.
-                        path.lookedUp();
+                        path.countLookup();
                     }
                     checkKeyExistsIfNeeded(put, view);
                 }
@@ -285,13 +286,14 @@ public final class TxnExecutor {
     }
 
     private TxnResponse.Builder execute(TxnRequest request, WriteView view, TxnPath path) {
-        boolean succeeded = path.take();
+        boolean succeeded = path.nextSucceeded();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
-        // All writes of a transaction have the same revision, so plain puts share one response.
-        ResponseOp plainPut = null;
+        // All writes of a transaction have the same revision, so puts without a previous pair share
+        // one response.
+        ResponseOp sharedPutResponse = null;
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
             if (!op.hasRequestPut()) {
-                response.addResponses(executeOther(op, view, path));
+                response.addResponses(executeNonPut(op, view, path));
                 continue;
             }
             KeyValue previous = executePut(op.getRequestPut(), view, /* withPairs= */ true);
@@ -300,10 +302,10 @@ public final class TxnExecutor {
                         putResponse(PutResponse.newBuilder().setPrevKv(previous), view.revision()));
                 continue;
             }
-            if (plainPut == null) {
-                plainPut = putResponse(PutResponse.newBuilder(), view.revision());
+            if (sharedPutResponse == null) {
+                sharedPutResponse = putResponse(PutResponse.newBuilder(), view.revision());
             }
-            response.addResponses(plainPut);
+            response.addResponses(sharedPutResponse);
         }
         return response;
     }
@@ -312,7 +314,7 @@ public final class TxnExecutor {
         return ResponseOp.newBuilder().setResponsePut(put.setHeader(header(revision))).build();
     }
 
-    private ResponseOp executeOther(RequestOp op, WriteView view, TxnPath path) {
+    private ResponseOp executeNonPut(RequestOp op, WriteView view, TxnPath path) {
         ResponseOp.Builder response = ResponseOp.newBuilder();
         if (op.hasRequestRange()) {
             RangeResponse range = readForResponse(() -> executeRange(op.getRequestRange(), view));
@@ -348,32 +350,33 @@ public final class TxnExecutor {
         KeyValue replaced = null;
         byte[] key = request.getKey().toByteArray();
         long lease = request.getLease();
-        byte[] value = null;
+        byte[] keptValue = null;
         if (needsExistingKey(request)) {
             RangeResult previous = view.range(RangeQuery.ofKey(key));
             if (previous.size() != 0) {
-                value = request.getIgnoreValue() ? previous.value(0) : null;
-                metrics.keptValue(value == null ? 0 : value.length);
+                keptValue = request.getIgnoreValue() ? previous.value(0) : null;
+                metrics.recordKeptValue(keptValue == null ? 0 : keptValue.length);
                 lease = request.getIgnoreLease() ? previous.lease(0) : lease;
-                if (withPrevious && responseMemory.add(previous)) {
-                    replaced = StoredPairs.message(previous, 0);
+                if (withPrevious && responseMemory.tryAdd(previous)) {
+                    replaced = StoredPairs.decodePair(previous, 0);
                 }
+                // Throws if the previous pair came from a damaged page.
                 previous.recheck();
             }
         } else if (withPrevious) {
             replaced =
                     readForResponse(() ->
-                            pairs(view, RangeQuery.ofKey(key)).stream().findAny().orElse(null));
+                            readPairs(view, RangeQuery.ofKey(key)).stream().findAny().orElse(null));
         }
         view.put(
                 key,
-                value == null ? new SentValue(request.getValue()) : ValueBytes.of(value),
+                keptValue == null ? new RequestValue(request.getValue()) : ValueBytes.of(keptValue),
                 lease);
         return replaced;
     }
 
     /** The value of a put request. The store copies it straight from the log entry. */
-    private record SentValue(ByteString bytes) implements ValueBytes {
+    private record RequestValue(ByteString bytes) implements ValueBytes {
         @Override
         public int length() {
             return bytes.size();
@@ -385,7 +388,7 @@ public final class TxnExecutor {
         }
     }
 
-    private List<KeyValue> pairs(WriteView view, RangeQuery query) {
+    private List<KeyValue> readPairs(WriteView view, RangeQuery query) {
         RangeResult result = responseMemory.read(query, view);
         return result == null ? List.of() : StoredPairs.response(result).getKvsList();
     }
@@ -400,7 +403,7 @@ public final class TxnExecutor {
             var _ =
                     readForResponse(() ->
                             response.addAllPrevKvs(
-                                    pairs(
+                                    readPairs(
                                             view,
                                             RangeQuery.of(
                                                     from,

@@ -37,11 +37,11 @@ final class TxnOverlap {
     /** Checks a branch. {@code order} must compare keys as unsigned bytes. */
     static void check(List<RequestOp> branch, Comparator<ByteString> order)
             throws RefusedException {
-        new TxnOverlap(order).collect(branch);
+        new TxnOverlap(order).checkAndCollectWrites(branch);
     }
 
     /** Checks a single branch. Returns everything that it writes, including nested transactions. */
-    private WrittenKeys collect(List<RequestOp> branch) throws RefusedException {
+    private WrittenKeys checkAndCollectWrites(List<RequestOp> branch) throws RefusedException {
         // Deletes come first, then nested transactions, then puts. In this order, each put is
         // compared with everything that it can conflict with.
         WrittenKeys written = new WrittenKeys(order);
@@ -52,7 +52,7 @@ final class TxnOverlap {
         }
         for (RequestOp op : branch) {
             if (op.hasRequestTxn()) {
-                written = withNested(written, op.getRequestTxn());
+                written = checkAndMergeNested(written, op.getRequestTxn());
             }
         }
         for (RequestOp op : branch) {
@@ -64,16 +64,17 @@ final class TxnOverlap {
     }
 
     /**
-     * Checks the puts of a nested transaction against {@code around}, and returns the writes of
-     * both. Do not use {@code around} afterwards.
+     * Checks the puts of a nested transaction against {@code enclosing}, and returns the writes of
+     * both. Do not use {@code enclosing} afterwards.
      */
-    private WrittenKeys withNested(WrittenKeys around, TxnRequest nested) throws RefusedException {
-        WrittenKeys success = collect(nested.getSuccessList());
-        WrittenKeys failure = collect(nested.getFailureList());
-        if (around.clashesWithPutsOf(success) || around.clashesWithPutsOf(failure)) {
+    private WrittenKeys checkAndMergeNested(WrittenKeys enclosing, TxnRequest nested)
+            throws RefusedException {
+        WrittenKeys success = checkAndCollectWrites(nested.getSuccessList());
+        WrittenKeys failure = checkAndCollectWrites(nested.getFailureList());
+        if (enclosing.clashesWithPutsOf(success) || enclosing.clashesWithPutsOf(failure)) {
             throw RefusedException.of(EtcdError.DUPLICATE_KEY);
         }
-        return WrittenKeys.union(around, WrittenKeys.union(success, failure));
+        return WrittenKeys.union(enclosing, WrittenKeys.union(success, failure));
     }
 
     private static void addDelete(DeleteRangeRequest request, WrittenKeys written) {

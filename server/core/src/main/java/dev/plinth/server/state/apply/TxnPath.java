@@ -9,11 +9,12 @@ import java.util.List;
 
 /**
  * The branches that a transaction takes, including nested transactions. All compares use the state
- * before the transaction. Callers walk through the transaction depth first, call {@link #take} once
- * for each transaction that they enter, and {@link #rewind} to walk again. Not thread-safe.
+ * before the transaction. Callers walk through the transaction depth first, call {@link
+ * #nextSucceeded} once for each transaction that they enter, and {@link #rewind} to walk again. Not
+ * thread-safe.
  */
 final class TxnPath {
-    private final List<Boolean> branches = new ArrayList<>();
+    private final List<Boolean> compareResults = new ArrayList<>();
     private int next;
     private int lookups;
 
@@ -22,16 +23,16 @@ final class TxnPath {
     /** Evaluates the compares of the transaction, and of the nested ones in the chosen branches. */
     static TxnPath choose(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         TxnPath path = new TxnPath();
-        path.add(request, view, cancellation);
+        path.evaluate(request, view, cancellation);
         return path;
     }
 
-    private void add(TxnRequest request, ReadView view, CancellationCheck cancellation) {
+    private void evaluate(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         boolean succeeded = allComparesHold(request, view, cancellation);
-        branches.add(succeeded);
+        compareResults.add(succeeded);
         for (RequestOp op : branch(request, succeeded)) {
             if (op.hasRequestTxn()) {
-                add(op.getRequestTxn(), view, cancellation);
+                evaluate(op.getRequestTxn(), view, cancellation);
             }
         }
     }
@@ -47,12 +48,15 @@ final class TxnPath {
         return true;
     }
 
-    /** Counts a read of the store that a check of this transaction has made, for the metrics. */
-    void lookedUp() {
+    /**
+     * Counts, for the metrics, a read that the caller has made to validate this transaction's
+     * operations.
+     */
+    void countLookup() {
         lookups++;
     }
 
-    /** How many compares and checks have read from the store. */
+    /** How many reads of the store the compares and the validation have made. */
     int lookups() {
         return lookups;
     }
@@ -61,8 +65,8 @@ final class TxnPath {
      * Advances to the next transaction on the walk, and returns whether it takes its success
      * branch.
      */
-    boolean take() {
-        return branches.get(next++);
+    boolean nextSucceeded() {
+        return compareResults.get(next++);
     }
 
     /** Starts a new walk at the first transaction. */

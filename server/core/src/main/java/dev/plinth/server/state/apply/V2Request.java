@@ -45,17 +45,20 @@ sealed interface V2Request {
 
     /**
      * Returns the V2 request in a log entry, or null if the entry has another kind of request. In
-     * that case, {@code entry} has read the entry, and the caller can get the request from it.
+     * that case, {@code reader} has read the entry, and the caller can get the request from it.
      *
      * @throws IllegalStateException if no version of etcd could have written it
      */
-    static @Nullable V2Request find(EntryReader entry, byte[] data, int offset, int length) {
+    static @Nullable V2Request find(EntryReader reader, byte[] data, int offset, int length) {
         try {
-            entry.read(data, offset, length);
+            reader.read(data, offset, length);
         } catch (InvalidProtocolBufferException notInternal) {
+            // The entry is not an InternalRaftRequest, so it must be a bare V2 request.
             return parse(CodedInputStream.newInstance(data, offset, length));
         }
-        return entry.field() == EntryReader.V2_FIELD ? parse(entry.body().newCodedInput()) : null;
+        return reader.requestField() == EntryReader.V2_FIELD
+                ? parse(reader.body().newCodedInput())
+                : null;
     }
 
     private static V2Request parse(CodedInputStream in) {
@@ -63,7 +66,7 @@ sealed interface V2Request {
         String method = "";
         String path = "";
         String value = "";
-        boolean compares = false;
+        boolean comparesPrevious = false;
         Boolean mustExist = null;
         try {
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
@@ -74,8 +77,8 @@ sealed interface V2Request {
                     case 3 -> path = in.readString();
                     case 4 -> value = in.readString();
                     // PrevValue, PrevIndex and PrevExist: conditions on the existing key.
-                    case 6 -> compares |= !in.readBytes().isEmpty();
-                    case 7 -> compares |= in.readUInt64() != 0;
+                    case 6 -> comparesPrevious |= !in.readBytes().isEmpty();
+                    case 7 -> comparesPrevious |= in.readUInt64() != 0;
                     case 8 -> mustExist = in.readBool();
                     default -> in.skipField(tag);
                 }
@@ -84,28 +87,28 @@ sealed interface V2Request {
             throw new IllegalStateException("log entry is not a request of any known version", e);
         }
         // A PUT that needs an existing key fails in an empty store, so it has no effect.
-        boolean needsKey = mustExist == null ? compares : mustExist;
+        boolean needsKey = mustExist == null ? comparesPrevious : mustExist;
         return switch (method) {
             case "QGET", "GET", "SYNC", "DELETE" -> new WithoutEffect();
             case "POST" -> new Creation(path);
-            case "PUT" -> needsKey ? new WithoutEffect() : put(id, path, value);
+            case "PUT" -> needsKey ? new WithoutEffect() : classifyPut(id, path, value);
             default ->
                     throw new IllegalStateException(
                             "V2 request in the log: " + method + " " + path);
         };
     }
 
-    private static V2Request put(long id, String path, String value) {
+    private static V2Request classifyPut(long id, String path, String value) {
         if (path.equals("/0/version")) {
             return new ClusterVersion(id, value);
         }
         Matcher member = Pattern.compile("/0/members/([0-9a-f]{1,16})/attributes").matcher(path);
         return member.matches()
-                ? attributes(id, Long.parseUnsignedLong(member.group(1), 16), value)
+                ? parseAttributes(id, Long.parseUnsignedLong(member.group(1), 16), value)
                 : new Creation(path);
     }
 
-    private static V2Request attributes(long id, long memberId, String value) {
+    private static V2Request parseAttributes(long id, long memberId, String value) {
         try {
             JsonObject json = JsonParser.parseString(value).getAsJsonObject();
             JsonElement name = json.get("name");

@@ -12,7 +12,7 @@ public interface Waiters {
      * Whether a request still waits, and has the memory for a response of this size. The default,
      * for implementations without a memory budget, is always true.
      */
-    default boolean mayReturn(long requestId, long bytes) {
+    default boolean hasMemoryForResponse(long requestId, long bytes) {
         return true;
     }
 
@@ -20,8 +20,8 @@ public interface Waiters {
     void complete(long requestId, ApplyResult result);
 
     /**
-     * Like {@link #complete}, but the result may be held until {@link #release}, so that several
-     * results are delivered together. The default holds nothing.
+     * Like {@link #complete}, but the result may be held until {@link #releaseHeldResults}, so that
+     * several results are delivered together. The default holds nothing.
      *
      * @param startNanos when applying the entry began
      */
@@ -30,5 +30,5 @@ public interface Waiters {
     }
 
     /** Completes the waiters whose results are held, in the order of their entries. */
-    default void release() {}
+    default void releaseHeldResults() {}
 }

@@ -22,7 +22,7 @@ final class WrittenKeys {
 
     /** Adds a put. Returns false if the branch already writes the key. */
     boolean put(ByteString key) {
-        return puts.add(key) && !deletes.holds(key);
+        return puts.add(key) && !deletes.contains(key);
     }
 
     /**
@@ -31,7 +31,7 @@ final class WrittenKeys {
      * transaction has put.
      */
     boolean clashesWithPutsOf(WrittenKeys other) {
-        return haveCommonKey(puts, other.puts) || deletes.holdAnyOf(other.puts);
+        return haveCommonKey(puts, other.puts) || deletes.containsAnyOf(other.puts);
     }
 
     private static boolean haveCommonKey(Set<ByteString> a, Set<ByteString> b) {
@@ -44,9 +44,9 @@ final class WrittenKeys {
      * Combines two sets. Do not use the arguments afterwards: their larger parts become the result.
      */
     static WrittenKeys union(WrittenKeys a, WrittenKeys b) {
-        boolean isSmaller = a.puts.size() < b.puts.size();
-        TreeSet<ByteString> large = isSmaller ? b.puts : a.puts;
-        large.addAll(isSmaller ? a.puts : b.puts);
+        boolean aHasFewerPuts = a.puts.size() < b.puts.size();
+        TreeSet<ByteString> large = aHasFewerPuts ? b.puts : a.puts;
+        large.addAll(aHasFewerPuts ? a.puts : b.puts);
         a.puts = large;
         a.deletes = KeyIntervals.union(a.deletes, b.deletes);
         return a;

@@ -55,18 +55,18 @@ public final class AuthApplier {
                     InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER);
 
     private final AuthStore store;
-    private final BooleanSupplier isRootRightShown;
+    private final BooleanSupplier showsFullAccessForRoot;
 
     /**
      * Uses the given store.
      *
-     * @param isRootRightShown true if responses describe the root role as having permission for
-     *     everything, like etcd since 3.6; false if they show the permissions granted to it, like
-     *     3.5. This does not affect any state
+     * @param showsFullAccessForRoot true if responses describe the root role as having permission
+     *     for everything, like etcd since 3.6; false if they show the permissions granted to it,
+     *     like 3.5. This does not affect any state
      */
-    public AuthApplier(AuthStore store, BooleanSupplier isRootRightShown) {
+    public AuthApplier(AuthStore store, BooleanSupplier showsFullAccessForRoot) {
         this.store = store;
-        this.isRootRightShown = isRootRightShown;
+        this.showsFullAccessForRoot = showsFullAccessForRoot;
     }
 
     public AuthStore store() {
@@ -90,7 +90,7 @@ public final class AuthApplier {
             throws RefusedException, InvalidProtocolBufferException {
         AuthState before = store.state();
         MessageLite response = apply(field, request, caller, index);
-        AuthLog.applied(field, request, before, store.state(), log);
+        AuthLog.logChange(field, request, before, store.state(), log);
         return response;
     }
 
@@ -214,7 +214,8 @@ public final class AuthApplier {
         User.Builder user = User.newBuilder().setName(AuthNames.bytes(request.getName()));
         user.setOptions(request.getOptions());
         if (!request.getOptions().getNoPassword()) {
-            user.setPassword(hash(request.getPassword(), request.getHashedPassword()));
+            user.setPassword(
+                    passwordHashToStore(request.getPassword(), request.getHashedPassword()));
         }
         store.putUser(request.getName(), user.build());
     }
@@ -224,19 +225,20 @@ public final class AuthApplier {
      * members must make the same decision about it. Members before 3.5 put the plain password into
      * the entry, and each member hashes it.
      */
-    private ByteString hash(String password, String hashedPassword) throws RefusedException {
+    private ByteString passwordHashToStore(String password, String hashedPassword)
+            throws RefusedException {
         if (!password.isEmpty() && hashedPassword.isEmpty()) {
-            return hash(/* password= */ "", store.passwords().hash(password));
+            return passwordHashToStore(/* password= */ "", store.passwords().hash(password));
         }
         byte[] hash = GoBase64.decode(hashedPassword);
         if (hash == null) {
-            throw RefusedException.unmapped(AuthStore.NO_PASSWORD_USER);
+            throw RefusedException.withUnknownStatus(AuthStore.NO_PASSWORD_USER);
         }
         return ByteString.copyFrom(hash);
     }
 
     /** Returns the user, or refuses the request if there is none. */
-    private User existingUser(String name) throws RefusedException {
+    private User requireUser(String name) throws RefusedException {
         User user = store.state().users.get(name);
         if (user == null) {
             throw RefusedException.of(EtcdError.USER_NOT_FOUND);
@@ -245,7 +247,7 @@ public final class AuthApplier {
     }
 
     /** Returns the role, or refuses the request if there is none. */
-    private Role existingRole(String name) throws RefusedException {
+    private Role requireRole(String name) throws RefusedException {
         Role role = store.state().roles.get(name);
         if (role == null) {
             throw RefusedException.of(EtcdError.ROLE_NOT_FOUND);
@@ -257,7 +259,7 @@ public final class AuthApplier {
         if (store.isEnabled() && name.equals(AuthState.ROOT)) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        existingUser(name);
+        requireUser(name);
         // Null deletes the user.
         store.putUser(name, null);
         store.tokens().forgetUser(name);
@@ -272,34 +274,35 @@ public final class AuthApplier {
             store.checkAdmin(caller);
         }
         return AuthUserGetResponse.newBuilder()
-                .addAllRoles(readable(existingUser(name).getRolesList()))
+                .addAllRoles(readable(requireUser(name).getRolesList()))
                 .build();
     }
 
     private void changePassword(AuthUserChangePasswordRequest request) throws RefusedException {
-        User user = existingUser(request.getName());
+        User user = requireUser(request.getName());
         User.Builder changed = user.toBuilder();
         if (user.getOptions().getNoPassword()) {
             changed.clearPassword();
         } else {
-            changed.setPassword(hash(request.getPassword(), request.getHashedPassword()));
+            changed.setPassword(
+                    passwordHashToStore(request.getPassword(), request.getHashedPassword()));
         }
         store.putUser(request.getName(), changed.build());
         store.tokens().forgetUser(request.getName());
     }
 
     private void grantRole(AuthUserGrantRoleRequest request) throws RefusedException {
-        User user = existingUser(request.getUser());
+        User user = requireUser(request.getUser());
         // The root role can be granted without having been created.
         if (!request.getRole().equals(AuthState.ROOT)) {
-            existingRole(request.getRole());
+            requireRole(request.getRole());
         }
         if (user.getRolesList().contains(request.getRole())) {
             return;
         }
         List<String> roles = new ArrayList<>(user.getRolesList());
         roles.add(request.getRole());
-        roles.sort(AuthState.NAMES);
+        roles.sort(AuthState.NAME_ORDER);
         store.putUser(request.getUser(), user.toBuilder().clearRoles().addAllRoles(roles).build());
     }
 
@@ -310,14 +313,14 @@ public final class AuthApplier {
         if (store.isEnabled() && isRoot) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        User user = existingUser(request.getName());
+        User user = requireUser(request.getName());
         if (!user.getRolesList().contains(request.getRole())) {
             throw RefusedException.of(EtcdError.ROLE_NOT_GRANTED);
         }
-        store.putUser(request.getName(), without(user, request.getRole()));
+        store.putUser(request.getName(), withoutRole(user, request.getRole()));
     }
 
-    private static User without(User user, String role) {
+    private static User withoutRole(User user, String role) {
         List<String> roles = new ArrayList<>(user.getRolesList());
         roles.remove(role);
         return user.toBuilder().clearRoles().addAllRoles(roles).build();
@@ -338,19 +341,19 @@ public final class AuthApplier {
         if (store.isEnabled() && name.equals(AuthState.ROOT)) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        existingRole(name);
-        store.removeRole(name, user -> without(user, name));
+        requireRole(name);
+        store.removeRole(name, user -> withoutRole(user, name));
     }
 
     private AuthRoleGetResponse getRole(String name, Caller caller) throws RefusedException {
         User user = store.state().users.get(caller.user());
-        boolean own = user != null && user.getRolesList().contains(name);
-        if (!own) {
+        boolean callerHasRole = user != null && user.getRolesList().contains(name);
+        if (!callerHasRole) {
             store.checkAdmin(caller);
         }
-        Role role = existingRole(name);
+        Role role = requireRole(name);
         AuthRoleGetResponse.Builder response = AuthRoleGetResponse.newBuilder();
-        if (name.equals(AuthState.ROOT) && isRootRightShown.getAsBoolean()) {
+        if (name.equals(AuthState.ROOT) && showsFullAccessForRoot.getAsBoolean()) {
             Permission everything =
                     Permission.newBuilder()
                             .setPermType(Permission.Type.READWRITE)
@@ -374,10 +377,10 @@ public final class AuthApplier {
         if (granted.getKey().isEmpty() || inverted) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        Role role = existingRole(request.getName());
+        Role role = requireRole(request.getName());
         List<Permission> permissions = new ArrayList<>(role.getKeyPermissionList());
-        // Like etcd, this only replaces the first of several permissions that begin with the key.
-        int at = firstNotBelow(permissions, granted.getKey());
+        // If several permissions have this start key, only the first can be replaced, as in etcd.
+        int at = indexOfFirstKeyAtLeast(permissions, granted.getKey());
         // The type may be an undefined number; etcd stores that too.
         Permission stored =
                 Permission.newBuilder()
@@ -400,7 +403,7 @@ public final class AuthApplier {
                 role.toBuilder().clearKeyPermission().addAllKeyPermission(permissions).build());
     }
 
-    private static int firstNotBelow(List<Permission> permissions, ByteString key) {
+    private static int indexOfFirstKeyAtLeast(List<Permission> permissions, ByteString key) {
         int at = 0;
         while (at < permissions.size() && ORDER.compare(permissions.get(at).getKey(), key) < 0) {
             at++;
@@ -409,7 +412,7 @@ public final class AuthApplier {
     }
 
     private void revokePermission(AuthRoleRevokePermissionRequest request) throws RefusedException {
-        Role role = existingRole(request.getRole());
+        Role role = requireRole(request.getRole());
         List<Permission> kept =
                 role.getKeyPermissionList().stream()
                         .filter(permission ->

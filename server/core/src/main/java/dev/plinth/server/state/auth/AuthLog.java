@@ -28,7 +28,8 @@ final class AuthLog {
     /**
      * Logs what a request has changed. Call this after the request was applied without an error.
      */
-    static void applied(int field, ByteString request, AuthState before, AuthState after, Log log)
+    static void logChange(
+            int requestFieldNumber, ByteString request, AuthState before, AuthState after, Log log)
             throws InvalidProtocolBufferException {
         if (before.enabled != after.enabled) {
             log.info(after.enabled ? "enabled authentication" : "disabled authentication");
@@ -37,7 +38,7 @@ final class AuthLog {
         if (before.revision == after.revision) {
             return;
         }
-        switch (field) {
+        switch (requestFieldNumber) {
             case InternalRaftRequest.AUTH_USER_ADD_FIELD_NUMBER ->
                     log.info(
                             "added a user",

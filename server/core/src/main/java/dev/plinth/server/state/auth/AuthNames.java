@@ -35,10 +35,10 @@ public final class AuthNames {
     private static final char REPLACEMENT = '\uFFFD';
 
     /** The escape for a byte from 0x80 to 0xFF is this number plus the byte. */
-    private static final int ESCAPE = 0xDC00;
+    private static final int ESCAPE_BASE = 0xDC00;
 
-    private static final int ESCAPE_MIN = ESCAPE + 0x80;
-    private static final int ESCAPE_MAX = ESCAPE + 0xFF;
+    private static final int ESCAPE_MIN = ESCAPE_BASE + 0x80;
+    private static final int ESCAPE_MAX = ESCAPE_BASE + 0xFF;
 
     private AuthNames() {}
 
@@ -68,7 +68,7 @@ public final class AuthNames {
                 result.isError();
                 result = decoder.decode(in, out, true)) {
             for (int i = 0; i < result.length(); i++) {
-                out.put((char) (ESCAPE + (in.get() & 0xFF)));
+                out.put((char) (ESCAPE_BASE + (in.get() & 0xFF)));
             }
             decoder.reset();
         }
@@ -77,14 +77,14 @@ public final class AuthNames {
 
     /** Returns the original bytes of a name: the reverse of {@link #decode}. */
     static byte[] encode(String name) {
-        if (isText(name)) {
+        if (hasNoEscapes(name)) {
             return name.getBytes(UTF_8);
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream(name.length());
         name.codePoints()
                 .forEach(point -> {
                     if (isEscape(point)) {
-                        out.write(point - ESCAPE);
+                        out.write(point - ESCAPE_BASE);
                     } else {
                         out.writeBytes(Character.toString(point).getBytes(UTF_8));
                     }
@@ -102,7 +102,7 @@ public final class AuthNames {
      * which must be valid UTF-8.
      */
     public static String readable(String name) {
-        return isText(name) ? name : new String(encode(name), UTF_8);
+        return hasNoEscapes(name) ? name : new String(encode(name), UTF_8);
     }
 
     /** Makes each name in a list readable. */
@@ -110,7 +110,7 @@ public final class AuthNames {
         return names.stream().map(AuthNames::readable).toList();
     }
 
-    private static boolean isText(String name) {
+    private static boolean hasNoEscapes(String name) {
         return name.codePoints().noneMatch(AuthNames::isEscape);
     }
 
@@ -119,7 +119,7 @@ public final class AuthNames {
     }
 
     static byte[] encode(User user) {
-        if (user.getRolesList().stream().allMatch(AuthNames::isText)) {
+        if (user.getRolesList().stream().allMatch(AuthNames::hasNoEscapes)) {
             return user.toByteArray();
         }
         // A string field would replace the bytes that are not UTF-8. So write the roles as raw
@@ -139,15 +139,15 @@ public final class AuthNames {
     /**
      * Decodes a message whose strings need not be valid UTF-8.
      *
-     * @param type any message of this type
+     * @param prototype any message of the wanted type
      */
     @SuppressWarnings("unchecked") // The builder of a T builds a T.
-    public static <T extends Message> T parse(T type, ByteString data)
+    public static <T extends Message> T parse(T prototype, ByteString data)
             throws InvalidProtocolBufferException {
         try {
-            return (T) type.newBuilderForType().mergeFrom(data).build();
+            return (T) prototype.newBuilderForType().mergeFrom(data).build();
         } catch (InvalidProtocolBufferException _) {
-            return (T) parseEscaping(type.newBuilderForType(), data);
+            return (T) parseEscaping(prototype.newBuilderForType(), data);
         }
     }
 

@@ -24,25 +24,25 @@ public final class AuthSize {
     private static final long USER_OR_ROLE_BYTES = 512;
 
     /** The heap for one permission of a role, or for one role of a user. */
-    private static final long PART_BYTES = 128;
+    private static final long LIST_ITEM_BYTES = 128;
 
     /**
      * The heap per byte of a name: one byte in the message, and up to two in the String that is the
      * key of a map.
      */
-    private static final long COPIES = 3;
+    private static final long HEAP_PER_NAME_BYTE = 3;
 
     /**
      * The heap per byte of unknown protobuf fields, which are kept with several objects for each
      * field.
      */
-    private static final long UNKNOWN_FACTOR = 64;
+    private static final long HEAP_PER_UNKNOWN_FIELD_BYTE = 64;
 
     /**
      * A password hash up to this length counts as no growth, so that a password can change in a
      * store that is full.
      */
-    private static final int HASH_CHARS = 128;
+    private static final int UNCOUNTED_HASH_CHARS_MAX = 128;
 
     private final Map<String, Integer> permissionCounts = new HashMap<>();
     private long bytes;
@@ -63,17 +63,21 @@ public final class AuthSize {
 
     private void add(String name, Role role) {
         permissionCounts.put(name, role.getKeyPermissionCount());
-        bytes += USER_OR_ROLE_BYTES + COPIES * role.getName().size();
+        bytes += USER_OR_ROLE_BYTES + HEAP_PER_NAME_BYTE * role.getName().size();
         for (Permission permission : role.getKeyPermissionList()) {
-            bytes += PART_BYTES + permission.getSerializedSize();
+            bytes += LIST_ITEM_BYTES + permission.getSerializedSize();
         }
     }
 
     private void add(User user) {
-        bytes += USER_OR_ROLE_BYTES + COPIES * user.getSerializedSize();
-        bytes += UNKNOWN_FACTOR * user.getOptions().getUnknownFields().getSerializedSize();
+        bytes += USER_OR_ROLE_BYTES + HEAP_PER_NAME_BYTE * user.getSerializedSize();
+        bytes +=
+                HEAP_PER_UNKNOWN_FIELD_BYTE
+                        * user.getOptions().getUnknownFields().getSerializedSize();
         for (String role : user.getRolesList()) {
-            bytes += PART_BYTES + USER_PERMISSION_BYTES * permissionCounts.getOrDefault(role, 0);
+            bytes +=
+                    LIST_ITEM_BYTES
+                            + USER_PERMISSION_BYTES * permissionCounts.getOrDefault(role, 0);
         }
     }
 
@@ -87,32 +91,36 @@ public final class AuthSize {
     /**
      * Estimates how much heap an auth request may add.
      *
-     * @param underWay how many earlier auth requests are not applied yet. Each of them may add a
-     *     user or a permission to the role in this request
+     * @param pendingRequests how many earlier auth requests are not applied yet. Each of them may
+     *     add a user or a permission to the role in this request
      */
-    static long growth(AuthState state, MessageLite request, int underWay) {
-        long requestHeapBytes = COPIES * request.getSerializedSize();
+    static long growthBytes(AuthState state, MessageLite request, int pendingRequests) {
+        long requestHeapBytes = HEAP_PER_NAME_BYTE * request.getSerializedSize();
         return switch (request) {
             case AuthUserAddRequest add ->
                     USER_OR_ROLE_BYTES
                             + requestHeapBytes
-                            + UNKNOWN_FACTOR
+                            + HEAP_PER_UNKNOWN_FIELD_BYTE
                                     * add.getOptions().getUnknownFields().getSerializedSize();
             case AuthRoleAddRequest _ -> USER_OR_ROLE_BYTES + requestHeapBytes;
             case AuthUserChangePasswordRequest change ->
-                    change.getHashedPassword().length() <= HASH_CHARS ? 0 : requestHeapBytes;
+                    change.getHashedPassword().length() <= UNCOUNTED_HASH_CHARS_MAX
+                            ? 0
+                            : requestHeapBytes;
             case AuthUserGrantRoleRequest grant -> {
                 Role role = state.roles.getOrDefault(grant.getRole(), Role.getDefaultInstance());
-                yield PART_BYTES
+                yield LIST_ITEM_BYTES
                         + requestHeapBytes
-                        + USER_PERMISSION_BYTES * (role.getKeyPermissionCount() + underWay);
+                        + USER_PERMISSION_BYTES * (role.getKeyPermissionCount() + pendingRequests);
             }
             case AuthRoleGrantPermissionRequest grant -> {
-                long holders =
+                long usersWithRole =
                         state.users.values().stream()
                                 .filter(user -> user.getRolesList().contains(grant.getName()))
                                 .count();
-                yield PART_BYTES + requestHeapBytes + USER_PERMISSION_BYTES * (holders + underWay);
+                yield LIST_ITEM_BYTES
+                        + requestHeapBytes
+                        + USER_PERMISSION_BYTES * (usersWithRole + pendingRequests);
             }
             default -> 0;
         };

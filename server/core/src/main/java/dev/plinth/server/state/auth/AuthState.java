@@ -26,7 +26,7 @@ final class AuthState {
      * Sorts names by their bytes, like the database. The order of a user's roles is stored, so it
      * must be the same on all members. Allocates nothing for names in the Basic Multilingual Plane.
      */
-    static final Comparator<String> NAMES = AuthState::compareNames;
+    static final Comparator<String> NAME_ORDER = AuthState::compareNames;
 
     private record Rights(KeyRanges read, KeyRanges write) {}
 
@@ -123,15 +123,16 @@ final class AuthState {
         if (isRoot(caller.user())) {
             return;
         }
-        Rights own = rights.get(caller.user());
-        if (own == null || !permits(write ? own.write() : own.read(), key, rangeEnd)) {
+        Rights callerRights = rights.get(caller.user());
+        if (callerRights == null
+                || !permits(write ? callerRights.write() : callerRights.read(), key, rangeEnd)) {
             throw RefusedException.of(EtcdError.PERMISSION_DENIED);
         }
     }
 
     private static boolean permits(KeyRanges ranges, ByteString key, ByteString rangeEnd) {
         return rangeEnd.isEmpty()
-                ? ranges.holds(key)
+                ? ranges.contains(key)
                 : ranges.covers(KeyRanges.Range.of(key, rangeEnd));
     }
 

@@ -17,11 +17,12 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The users, the roles, and whether authentication is on, as stored in the database.
+ * The users, the roles, and whether authentication is on, as stored in the database. This class
+ * also identifies callers, and checks their passwords and permissions.
  *
- * <p>The apply thread changes them within an entry; each change creates a new immutable state. Any
- * thread may do checks. Their results depend only on this state, so all members make the same
- * decisions when applying.
+ * <p>Only the apply thread changes the stored data, while it applies a log entry. Each change
+ * creates a new immutable state. Any thread may check permissions. The results depend only on this
+ * state, so all members make the same decisions when applying.
  *
  * <pre>
  *  auth       authEnabled -> 01 | 00      authRevision -> u64, big-endian, from 1
@@ -70,8 +71,8 @@ public final class AuthStore {
     private static AuthState read(Backend backend) {
         byte[] enabled = backend.get(SchemaBucket.AUTH, ENABLED_KEY);
         byte[] revision = backend.get(SchemaBucket.AUTH, REVISION_KEY);
-        TreeMap<String, User> users = new TreeMap<>(AuthState.NAMES);
-        TreeMap<String, Role> roles = new TreeMap<>(AuthState.NAMES);
+        TreeMap<String, User> users = new TreeMap<>(AuthState.NAME_ORDER);
+        TreeMap<String, Role> roles = new TreeMap<>(AuthState.NAME_ORDER);
         backend.forEach(
                 SchemaBucket.AUTH_USERS,
                 (key, value) -> users.put(AuthNames.decode(key, 0, key.length), parseUser(value)));
@@ -119,11 +120,11 @@ public final class AuthStore {
     /**
      * Estimates how much a request may add to {@link #heapBytes}.
      *
-     * @param underWay changes that are not applied yet. Each may add a user or a permission to a
-     *     role that this request concerns
+     * @param pendingRequests changes that are not applied yet. Each may add a user or a permission
+     *     to a role that this request concerns
      */
-    public long growthBytes(MessageLite request, int underWay) {
-        return AuthSize.growth(state, request, underWay);
+    public long growthBytes(MessageLite request, int pendingRequests) {
+        return AuthSize.growthBytes(state, request, pendingRequests);
     }
 
     public boolean isEnabled() {
@@ -171,8 +172,8 @@ public final class AuthStore {
 
     /** The root user, who makes the member's own requests. */
     public Caller root() {
-        AuthState now = state;
-        return now.enabled ? new Caller(AuthState.ROOT, now.revision) : Caller.NOBODY;
+        AuthState current = state;
+        return current.enabled ? new Caller(AuthState.ROOT, current.revision) : Caller.NOBODY;
     }
 
     /**
@@ -189,12 +190,12 @@ public final class AuthStore {
      * Returns the user whom a token identifies. The log must already be applied up to the token's
      * index.
      */
-    public Caller caller(String token) throws RefusedException {
-        return tokens.caller(token, state.revision);
+    public Caller callerOfToken(String token) throws RefusedException {
+        return tokens.callerOf(token, state.revision);
     }
 
     /** The user named in a verified client certificate. */
-    public Caller certified(String user) {
+    public Caller callerOfCertificate(String user) {
         return new Caller(user, state.revision);
     }
 
@@ -204,21 +205,21 @@ public final class AuthStore {
      * @return the auth revision at which the password was correct
      */
     public long checkPassword(String name, String password) throws RefusedException {
-        AuthState now = state;
-        if (!now.enabled) {
+        AuthState current = state;
+        if (!current.enabled) {
             throw RefusedException.of(EtcdError.AUTH_NOT_ENABLED);
         }
-        User user = now.users.get(name);
+        User user = current.users.get(name);
         if (user == null) {
             throw RefusedException.of(EtcdError.AUTHENTICATION_FAILED);
         }
         if (user.getOptions().getNoPassword()) {
-            throw RefusedException.unmapped(NO_PASSWORD_USER);
+            throw RefusedException.withUnknownStatus(NO_PASSWORD_USER);
         }
         if (!passwords.matches(password, user.getPassword().toByteArray())) {
             throw RefusedException.of(EtcdError.AUTHENTICATION_FAILED);
         }
-        return now.revision;
+        return current.revision;
     }
 
     /** The object that creates and checks tokens. */

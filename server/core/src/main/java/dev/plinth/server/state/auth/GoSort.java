@@ -26,10 +26,11 @@ final class GoSort<T> {
     /** From this size of a range on, the pivot is a median of three medians. */
     private static final int NINTHER_MIN = 50;
 
+    /** The maximum number of out-of-order pairs that {@link #partialInsertionSort} corrects. */
     private static final int REPAIRS_MAX = 5;
 
     /** {@link #partialInsertionSort} moves no elements in a range that is shorter than this. */
-    private static final int REPAIR_MIN = 50;
+    private static final int REPAIR_RANGE_SIZE_MIN = 50;
 
     /**
      * If choosing the pivot took this many swaps, all comparisons were in reverse, so the elements
@@ -159,19 +160,19 @@ final class GoSort<T> {
         int size = to - from;
         int mask = (1 << bitLength(size)) - 1;
         int middle = from + size / 4 * 2;
-        long drawn = size;
+        long random = size;
         for (int i = middle - 1; i <= middle + 1; i++) {
-            drawn ^= drawn << 13;
-            drawn ^= drawn >>> 7;
-            drawn ^= drawn << 17;
-            int other = (int) drawn & mask;
+            random ^= random << 13;
+            random ^= random >>> 7;
+            random ^= random << 17;
+            int other = (int) random & mask;
             swap(i, from + (other >= size ? other - size : other));
         }
     }
 
     /**
-     * Chooses the median of three elements or of three medians. Stores the number of swaps in
-     * {@link #pivotSwaps}.
+     * Returns the index of the median of three elements or of three medians. Moves no elements, but
+     * counts in {@link #pivotSwaps} the swaps that would sort the compared ones.
      */
     private int choosePivot(int from, int to) {
         pivotSwaps = 0;
@@ -219,7 +220,7 @@ final class GoSort<T> {
             if (i == to) {
                 return true;
             }
-            if (to - from < REPAIR_MIN) {
+            if (to - from < REPAIR_RANGE_SIZE_MIN) {
                 return false;
             }
             swap(i, i - 1);
@@ -259,23 +260,22 @@ final class GoSort<T> {
     }
 
     /**
-     * Moves the elements that are less than the pivot, the element at {@code at}, before all
-     * others.
+     * Moves the elements that are less than the one at the index {@code pivot} before all others.
      *
-     * @param firstLeft the first element that must move to the right
-     * @param firstRight the last element that must move to the left; less than {@code firstLeft} if
-     *     there is none
+     * @param leftStart the index of the first element that must move to the right
+     * @param rightStart the index of the last element that must move to the left; less than {@code
+     *     leftStart} if there is none
      * @return the pivot's position
      */
-    private int partition(int at, int firstLeft, int firstRight) {
-        int left = firstLeft;
-        int right = firstRight;
+    private int partition(int pivot, int leftStart, int rightStart) {
+        int left = leftStart;
+        int right = rightStart;
         while (left <= right) {
             swap(left++, right--);
-            left = firstNotBelowPivot(at, left, right);
-            right = lastBelowPivot(at, left, right);
+            left = firstNotBelowPivot(pivot, left, right);
+            right = lastBelowPivot(pivot, left, right);
         }
-        swap(right, at);
+        swap(right, pivot);
         return right;
     }
 

@@ -37,12 +37,13 @@ final class JdkEd25519 extends EdDSAProvider implements JWSSigner, JWSVerifier {
     }
 
     @Override
-    public boolean verify(JWSHeader header, byte[] data, Base64URL signed) throws JOSEException {
+    public boolean verify(JWSHeader header, byte[] data, Base64URL encodedSignature)
+            throws JOSEException {
         try {
             Signature signature = Signature.getInstance("Ed25519");
             signature.initVerify((PublicKey) key);
             signature.update(data);
-            return signature.verify(signed.decode());
+            return signature.verify(encodedSignature.decode());
         } catch (GeneralSecurityException e) {
             throw new JOSEException(e.getMessage(), e);
         }

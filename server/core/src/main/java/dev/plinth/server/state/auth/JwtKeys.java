@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param signer null if tokens can only be verified
  */
 record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier verifier) {
-    private static final String MISSING = "auth: missing key data";
+    private static final String MISSING_KEY_MESSAGE = "auth: missing key data";
 
     /** Arbitrary data that is signed and verified, to find out whether two keys belong together. */
     private static final byte[] PROBE = {'p', 'l', 'i', 'n', 't', 'h'};
@@ -64,7 +64,7 @@ record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier veri
     private static JwtKeys ofSecret(JWSAlgorithm method, byte @Nullable [] file)
             throws JwtException, JOSEException {
         if (file == null || file.length == 0) {
-            throw new JwtException(MISSING);
+            throw new JwtException(MISSING_KEY_MESSAGE);
         }
         // etcd accepts short secrets and Nimbus does not. HMAC pads them with zeros anyway.
         byte[] secret = Arrays.copyOf(file, Math.max(file.length, HMAC_BLOCK_BYTES_MIN));
@@ -77,24 +77,24 @@ record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier veri
             byte @Nullable [] publicFile,
             byte @Nullable [] privateFile)
             throws JwtException, PemException, JOSEException, GeneralSecurityException {
-        PrivateKey signing = privateFile == null ? null : PemKeys.privateKey(privateFile, type);
-        PublicKey verifying = publicFile == null ? null : PemKeys.publicKey(publicFile, type);
-        if (signing == null) {
-            if (verifying == null) {
-                throw new JwtException(MISSING);
+        PrivateKey privateKey = privateFile == null ? null : PemKeys.privateKey(privateFile, type);
+        PublicKey publicKey = publicFile == null ? null : PemKeys.publicKey(publicFile, type);
+        if (privateKey == null) {
+            if (publicKey == null) {
+                throw new JwtException(MISSING_KEY_MESSAGE);
             }
-            return new JwtKeys(method, /* signer= */ null, verifier(method, verifying));
+            return new JwtKeys(method, /* signer= */ null, verifier(method, publicKey));
         }
         JWSSigner signer =
-                switch (signing) {
+                switch (privateKey) {
                     case RSAPrivateKey rsa ->
                             new RSASSASigner(rsa, Set.of(AllowWeakRSAKey.getInstance()));
                     case ECPrivateKey curve -> new ECDSASigner(curve);
-                    default -> new JdkEd25519(signing);
+                    default -> new JdkEd25519(privateKey);
                 };
         JWSVerifier verifier =
-                verifier(method, verifying == null ? PublicKeys.of(signing) : verifying);
-        if (verifying != null && !isKeyPair(new JWSHeader(method), signer, verifier)) {
+                verifier(method, publicKey == null ? PublicKeys.of(privateKey) : publicKey);
+        if (publicKey != null && !isKeyPair(new JWSHeader(method), signer, verifier)) {
             throw new JwtException("auth: public and private keys don't match");
         }
         return new JwtKeys(method, signer, verifier);

@@ -23,7 +23,7 @@ public record JwtOptions(Map<String, String> values) {
     private static final Set<String> KNOWN = Set.of(SIGN_METHOD, PUBLIC_KEY, PRIVATE_KEY, TTL);
 
     /** Reads a key file. */
-    public interface KeyFile {
+    public interface KeyFileReader {
         /**
          * Reads the whole file.
          *
@@ -33,7 +33,7 @@ public record JwtOptions(Map<String, String> values) {
     }
 
     /** Parses a duration in Go's format, such as {@code 10m}. */
-    public interface Duration {
+    public interface DurationParser {
         /**
          * Returns nanoseconds.
          *
@@ -62,7 +62,7 @@ public record JwtOptions(Map<String, String> values) {
     }
 
     /** The names of the unknown options. The caller should warn about them. */
-    public Set<String> unknown() {
+    public Set<String> unknownOptions() {
         Set<String> unknown = new TreeSet<>(values.keySet());
         unknown.removeAll(KNOWN);
         return unknown;
@@ -74,7 +74,8 @@ public record JwtOptions(Map<String, String> values) {
      *
      * @throws JwtException if a key is missing or does not match
      */
-    public JwtTokens tokens(KeyFile files, Duration durations, Clock clock) throws JwtException {
+    public JwtTokens createTokens(KeyFileReader files, DurationParser durations, Clock clock)
+            throws JwtException {
         String method = values.getOrDefault(SIGN_METHOD, "");
         if (!method.matches("(RS|PS|ES|HS)(256|384|512)|EdDSA")) {
             throw new JwtException(INVALID);
@@ -82,11 +83,13 @@ public record JwtOptions(Map<String, String> values) {
         String ttl = values.getOrDefault(TTL, "");
         long ttlMillis =
                 ttl.isEmpty() ? TTL_DEFAULT_MILLIS : durations.nanos(ttl) / NANOS_PER_MILLI;
-        JwtKeys keys = JwtKeys.read(method, file(PUBLIC_KEY, files), file(PRIVATE_KEY, files));
+        JwtKeys keys =
+                JwtKeys.read(
+                        method, readKeyFile(PUBLIC_KEY, files), readKeyFile(PRIVATE_KEY, files));
         return new JwtTokens(keys, ttlMillis, clock, /* keyspace= */ null);
     }
 
-    private byte @Nullable [] file(String option, KeyFile files) throws JwtException {
+    private byte @Nullable [] readKeyFile(String option, KeyFileReader files) throws JwtException {
         String path = values.getOrDefault(option, "");
         return path.isEmpty() ? null : files.read(path);
     }

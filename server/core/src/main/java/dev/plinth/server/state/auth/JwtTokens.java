@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  * users or permissions makes the revision outdated, and the token is then rejected for requests on
  * keys.
  *
- * <p>The member that responds to the request signs the token, not the apply thread, because a
- * signature takes a millisecond of CPU time and the other members do not need it. Each call
- * verifies its token's signature.
+ * <p>Only the member that responds to the login signs the token, and it does so outside the apply
+ * thread. A signature takes a millisecond of CPU time, and the other members do not need it. Each
+ * call verifies its token's signature.
  *
  * <p>All keyspaces (further stores on the same members) sign with the member's key, so their tokens
  * name the keyspace. They also put the user in the claim {@code keyspace-username} instead of
@@ -40,12 +40,12 @@ public final class JwtTokens implements Tokens {
      * The form of a token: three parts in base64url. It is checked here because Nimbus, the JWT
      * library, skips invalid characters when it decodes base64.
      */
-    private static final Pattern COMPACT = Pattern.compile("[\\w-]+\\.[\\w-]+\\.[\\w-]+");
+    private static final Pattern TOKEN_FORMAT = Pattern.compile("[\\w-]+\\.[\\w-]+\\.[\\w-]+");
 
-    private static final String USER = "username";
-    private static final String KEYSPACE = "keyspace";
-    private static final String KEYSPACE_USER = "keyspace-username";
-    private static final String REVISION = "revision";
+    private static final String USER_CLAIM = "username";
+    private static final String KEYSPACE_CLAIM = "keyspace";
+    private static final String KEYSPACE_USER_CLAIM = "keyspace-username";
+    private static final String REVISION_CLAIM = "revision";
     private static final int MILLIS_PER_SECOND = 1000;
 
     private final JwtKeys keys;
@@ -61,13 +61,13 @@ public final class JwtTokens implements Tokens {
     }
 
     /** Returns tokens with the same keys that are valid only in the keyspace with this ID. */
-    public JwtTokens onlyFor(long keyspaceId) {
+    public JwtTokens forKeyspace(long keyspaceId) {
         return new JwtTokens(keys, ttlMillis, clock, Long.toHexString(keyspaceId));
     }
 
     /** Empty, because the log contains no part of the token. */
     @Override
-    public String prefix() {
+    public String newPrefix() {
         return "";
     }
 
@@ -83,22 +83,24 @@ public final class JwtTokens implements Tokens {
             throws RefusedException {
         JWSSigner signer = keys.signer();
         if (signer == null) {
-            throw RefusedException.unmapped("auth: token signing attempted with verify-only key");
+            throw RefusedException.withUnknownStatus(
+                    "auth: token signing attempted with verify-only key");
         }
         long expiry = (clock.wallMillis() + ttlMillis) / MILLIS_PER_SECOND;
         Base64URL header = encoded(Map.of("alg", keys.method().getName(), "typ", "JWT"));
-        Map<String, Object> fields = new HashMap<>(Map.of("exp", expiry, REVISION, authRevision));
+        Map<String, Object> fields =
+                new HashMap<>(Map.of("exp", expiry, REVISION_CLAIM, authRevision));
         fields.putAll(
                 keyspace == null
-                        ? Map.of(USER, user)
-                        : Map.of(KEYSPACE, keyspace, KEYSPACE_USER, user));
+                        ? Map.of(USER_CLAIM, user)
+                        : Map.of(KEYSPACE_CLAIM, keyspace, KEYSPACE_USER_CLAIM, user));
         Base64URL claims = encoded(fields);
         try {
             JWSObject token = new JWSObject(JWSHeader.parse(header), new Payload(claims));
             token.sign(signer);
             return token.serialize();
         } catch (JOSEException | ParseException e) {
-            throw RefusedException.unmapped("token cannot be signed: " + e.getMessage());
+            throw RefusedException.withUnknownStatus("token cannot be signed: " + e.getMessage());
         }
     }
 
@@ -109,15 +111,17 @@ public final class JwtTokens implements Tokens {
 
     /** 0, because a token can be checked without any entry of the log. */
     @Override
-    public long index(String token) {
+    public long requiredIndex(String token) {
         return 0;
     }
 
     @Override
-    public Caller caller(String token, long authRevision) throws RefusedException {
+    public Caller callerOf(String token, long authRevision) throws RefusedException {
         try {
             Caller caller =
-                    COMPACT.matcher(token).matches() ? verified(SignedJWT.parse(token)) : null;
+                    TOKEN_FORMAT.matcher(token).matches()
+                            ? callerIfValid(SignedJWT.parse(token))
+                            : null;
             if (caller != null) {
                 return caller;
             }
@@ -128,18 +132,18 @@ public final class JwtTokens implements Tokens {
     }
 
     /** The user and revision in a valid token; null for any other. */
-    private @Nullable Caller verified(SignedJWT token) throws ParseException, JOSEException {
+    private @Nullable Caller callerIfValid(SignedJWT token) throws ParseException, JOSEException {
         if (!keys.method().equals(token.getHeader().getAlgorithm())
                 || !token.verify(keys.verifier())) {
             return null;
         }
         JWTClaimsSet claims = token.getJWTClaimsSet();
-        if (keyspace != null && !keyspace.equals(claims.getStringClaim(KEYSPACE))) {
+        if (keyspace != null && !keyspace.equals(claims.getStringClaim(KEYSPACE_CLAIM))) {
             return null;
         }
         Instant now = Instant.ofEpochMilli(clock.wallMillis());
-        String user = claims.getStringClaim(keyspace == null ? USER : KEYSPACE_USER);
-        Long revision = claims.getLongClaim(REVISION);
+        String user = claims.getStringClaim(keyspace == null ? USER_CLAIM : KEYSPACE_USER_CLAIM);
+        Long revision = claims.getLongClaim(REVISION_CLAIM);
         boolean isExpired =
                 claims.getExpirationTime() != null
                         && !claims.getExpirationTime().toInstant().isAfter(now);
@@ -158,5 +162,5 @@ public final class JwtTokens implements Tokens {
     public void forgetAll() {}
 
     @Override
-    public void sweep() {}
+    public void removeExpired() {}
 }

@@ -7,12 +7,14 @@ import java.util.List;
 /**
  * The key intervals that a user may read or write, from all their permissions.
  *
- * <p>Every member must get the same result for every permission check, even for an interval that
- * ends before it begins. Such an interval contains no keys, but it may be in a transaction with
- * puts, which one member would then execute and another reject. In these cases, etcd's result
- * depends on which nodes the search in its interval tree visits. So we use the same tree: a
- * red-black tree sorted by the start of the intervals, filled in the order of the permissions, in
- * which each node stores the highest end below it.
+ * <p>This class uses the same interval tree as etcd: a red-black tree sorted by the start of the
+ * intervals, filled in the order of the permissions, in which each node stores the highest end
+ * below it.
+ *
+ * <p>The reason is that a request may name an interval that ends before it begins. For such an
+ * interval, the result of etcd's permission check depends on which nodes its search visits. The
+ * interval contains no keys, but it may be in a transaction with puts. If the members' results
+ * differed, one would execute those puts and another would reject them.
  *
  * <p>Immutable after creation. A check takes O(log n) time, plus the overlapping intervals.
  */
@@ -49,7 +51,7 @@ final class KeyRanges {
 
         /**
          * Creates a node whose links point to itself. They stay so only in the sentinel {@code
-         * leaf}; {@code insert} sets those of all other nodes.
+         * nil}; {@code insert} sets those of all other nodes.
          */
         Node(Range range) {
             this.range = range;
@@ -61,9 +63,9 @@ final class KeyRanges {
     }
 
     /** The sentinel that takes the place of missing nodes: children, and the root's parent. */
-    private final Node leaf = new Node(new Range(ByteString.EMPTY, ByteString.EMPTY));
+    private final Node nil = new Node(new Range(ByteString.EMPTY, ByteString.EMPTY));
 
-    private Node root = leaf;
+    private Node root = nil;
 
     private KeyRanges() {}
 
@@ -92,14 +94,14 @@ final class KeyRanges {
     // --- queries ---
 
     /** Whether any interval contains the key. */
-    boolean holds(ByteString key) {
+    boolean contains(ByteString key) {
         Range point = Range.of(key, ByteString.EMPTY);
         Node at = root;
-        while (at != leaf && point.compareTo(at.range) != 0) {
-            boolean isLeft = at.left != leaf && compare(at.left.largestEnd, key) > 0;
+        while (at != nil && point.compareTo(at.range) != 0) {
+            boolean isLeft = at.left != nil && compare(at.left.largestEnd, key) > 0;
             at = isLeft ? at.left : at.right;
         }
-        return at != leaf;
+        return at != nil;
     }
 
     /**
@@ -108,12 +110,12 @@ final class KeyRanges {
     boolean covers(Range wanted) {
         Cover cover = new Cover();
         collect(root, wanted, cover);
-        return cover.holds(wanted);
+        return cover.contains(wanted);
     }
 
     /**
      * The union of the intervals that overlap the wanted one. They must be added in the order of
-     * their begins.
+     * their start keys.
      */
     private static final class Cover {
         private ByteString begin = ByteString.EMPTY;
@@ -133,7 +135,7 @@ final class KeyRanges {
             }
         }
 
-        boolean holds(Range wanted) {
+        boolean contains(Range wanted) {
             return !isEmpty
                     && !hasGap
                     && compare(end, wanted.end()) >= 0
@@ -146,7 +148,7 @@ final class KeyRanges {
      * order.
      */
     private void collect(Node at, Range wanted, Cover cover) {
-        if (at == leaf || cover.hasGap) {
+        if (at == nil || cover.hasGap) {
             return;
         }
         int side = wanted.compareTo(at.range);
@@ -154,6 +156,8 @@ final class KeyRanges {
             collect(at.left, wanted, cover);
             return;
         }
+        // The wanted interval lies after this node's. Skip the subtree unless its largest end
+        // reaches the wanted interval.
         if (side > 0 && new Range(at.range.begin(), at.largestEnd).compareTo(wanted) != 0) {
             return;
         }
@@ -168,15 +172,15 @@ final class KeyRanges {
 
     private void insert(Range range) {
         Node added = new Node(range);
-        added.left = leaf;
-        added.right = leaf;
+        added.left = nil;
+        added.right = nil;
         added.isRed = true;
-        Node parent = leaf;
-        for (Node at = root; at != leaf; at = isBefore(added, at) ? at.left : at.right) {
+        Node parent = nil;
+        for (Node at = root; at != nil; at = isBefore(added, at) ? at.left : at.right) {
             parent = at;
         }
         added.parent = parent;
-        if (parent == leaf) {
+        if (parent == nil) {
             root = added;
         } else if (isBefore(added, parent)) {
             parent.left = added;
@@ -220,7 +224,7 @@ final class KeyRanges {
     private void rotate(Node node, boolean toLeft) {
         Node child = toLeft ? node.right : node.left;
         Node moved = toLeft ? child.left : child.right;
-        if (moved != leaf) {
+        if (moved != nil) {
             moved.parent = node;
         }
         child.parent = node.parent;
@@ -242,12 +246,12 @@ final class KeyRanges {
     }
 
     private void computeLargestEnds(Node at) {
-        if (at == leaf) {
+        if (at == nil) {
             return;
         }
         for (Node child : List.of(at.left, at.right)) {
             computeLargestEnds(child);
-            if (child != leaf && compare(child.largestEnd, at.largestEnd) > 0) {
+            if (child != nil && compare(child.largestEnd, at.largestEnd) > 0) {
                 at.largestEnd = child.largestEnd;
             }
         }

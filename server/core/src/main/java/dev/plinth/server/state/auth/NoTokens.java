@@ -8,8 +8,9 @@ import dev.plinth.server.state.result.RefusedException;
  * users.
  */
 public record NoTokens() implements Tokens {
+    // The next three methods are the steps of creating a token. Here, each result is empty.
     @Override
-    public String prefix() {
+    public String newPrefix() {
         return "";
     }
 
@@ -25,12 +26,12 @@ public record NoTokens() implements Tokens {
 
     /** Always -1, which means that the text is not a token. */
     @Override
-    public long index(String token) {
+    public long requiredIndex(String token) {
         return -1;
     }
 
     @Override
-    public Caller caller(String token, long authRevision) throws RefusedException {
+    public Caller callerOf(String token, long authRevision) throws RefusedException {
         throw RefusedException.of(EtcdError.INVALID_AUTH_TOKEN);
     }
 
@@ -41,5 +42,5 @@ public record NoTokens() implements Tokens {
     public void forgetAll() {}
 
     @Override
-    public void sweep() {}
+    public void removeExpired() {}
 }

@@ -65,7 +65,7 @@ public final class Passwords {
     public String hash(String password) throws RefusedException {
         byte[] bytes = password.getBytes(StandardCharsets.UTF_8);
         if (bytes.length > PASSWORD_BYTES_MAX) {
-            throw RefusedException.unmapped("bcrypt: password length exceeds 72 bytes");
+            throw RefusedException.withUnknownStatus("bcrypt: password length exceeds 72 bytes");
         }
         byte[] hash =
                 BCrypt.with(BCrypt.Version.VERSION_2A, random, LongPasswordStrategies.none())

@@ -46,23 +46,23 @@ public final class RequestRights {
     }
 
     /**
-     * Throws unless the caller may put the key with this lease. If {@code isRead}, the request also
-     * reads the key, so the caller must be allowed to read it too.
+     * Throws unless the caller may put the key with this lease. If the request also reads the key,
+     * the caller must be allowed to read it too.
      */
-    public void checkPut(byte[] key, long lease, boolean isRead, Caller caller)
+    public void checkPut(byte[] key, long lease, boolean alsoReads, Caller caller)
             throws RefusedException {
         if (auth.isEnabled()) {
-            checkPut(UnsafeByteOperations.unsafeWrap(key), lease, isRead, caller);
+            checkPut(UnsafeByteOperations.unsafeWrap(key), lease, alsoReads, caller);
         }
     }
 
-    private void checkPut(ByteString key, long lease, boolean isRead, Caller caller)
+    private void checkPut(ByteString key, long lease, boolean alsoReads, Caller caller)
             throws RefusedException {
         auth.checkWrite(caller, key, ByteString.EMPTY);
         if (lease != 0) {
             checkLease(lease, caller);
         }
-        if (isRead) {
+        if (alsoReads) {
             auth.checkRead(caller, key, ByteString.EMPTY);
         }
     }
@@ -99,7 +99,7 @@ public final class RequestRights {
                 case REQUEST_RANGE -> check(op.getRequestRange(), caller);
                 case REQUEST_PUT -> {
                     PutRequest put = op.getRequestPut();
-                    // With the lease 0, checkPut skips the check of the lease.
+                    // Pass 0 for a lease that has been checked already, so that checkPut skips it.
                     long lease = checkedLeases.add(put.getLease()) ? put.getLease() : 0;
                     checkPut(put.getKey(), lease, put.getPrevKv(), caller);
                 }
@@ -112,7 +112,8 @@ public final class RequestRights {
 
     /**
      * Throws unless the caller may write all keys of the lease. A lease without keys passes for any
-     * caller, as it does when etcd applies an entry. The API layer has required a user before that.
+     * caller, as it does when etcd applies an entry. The API layer has already refused callers
+     * without a user.
      *
      * <p>The lessor remembers which caller has passed the check for which keys. Otherwise, each put
      * to a lease with many keys would check all of them on the apply loop.

@@ -39,7 +39,7 @@ public final class SimpleTokens implements Tokens {
 
     /** The letters of a new token. */
     @Override
-    public String prefix() {
+    public String newPrefix() {
         StringBuilder letters = new StringBuilder(LETTERS);
         for (int i = 0; i < LETTERS; i++) {
             letters.append(ALPHABET.charAt(random.nextInt(ALPHABET.length())));
@@ -52,13 +52,13 @@ public final class SimpleTokens implements Tokens {
      * the dot, which is the index before that entry. -1 if the text does not have this format.
      */
     @Override
-    public long index(String token) {
-        int point = token.indexOf('.');
-        if (point < 0 || token.indexOf('.', point + 1) >= 0) {
+    public long requiredIndex(String token) {
+        int dot = token.indexOf('.');
+        if (dot < 0 || token.indexOf('.', dot + 1) >= 0) {
             return -1;
         }
         try {
-            long before = Long.parseUnsignedLong(token.substring(point + 1));
+            long before = Long.parseUnsignedLong(token.substring(dot + 1));
             return before < 0 ? -1 : before + 1;
         } catch (NumberFormatException e) {
             return -1;
@@ -73,6 +73,9 @@ public final class SimpleTokens implements Tokens {
         return token;
     }
 
+    /**
+     * Returns the token from {@link #assign} unchanged, because a simple token needs no signing.
+     */
     @Override
     public String complete(String assigned, String user, long authRevision) {
         return assigned;
@@ -83,7 +86,7 @@ public final class SimpleTokens implements Tokens {
      * the meantime.
      */
     @Override
-    public Caller caller(String token, long authRevision) throws RefusedException {
+    public Caller callerOf(String token, long authRevision) throws RefusedException {
         long now = clock.monotonicNanos();
         Entry entry = entriesByToken.get(token);
         if (entry == null || entry.expiresNanos() - now <= 0) {
@@ -109,7 +112,7 @@ public final class SimpleTokens implements Tokens {
     }
 
     @Override
-    public void sweep() {
+    public void removeExpired() {
         long now = clock.monotonicNanos();
         entriesByToken.values().removeIf(entry -> entry.expiresNanos() - now <= 0);
     }

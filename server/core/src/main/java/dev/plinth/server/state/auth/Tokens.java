@@ -5,21 +5,21 @@ import dev.plinth.server.state.result.RefusedException;
 /**
  * Creates tokens for users, and finds the user for a token. Any thread may use it.
  *
- * <p>A login takes three steps. The member that receives it puts a {@link #prefix} into the log
- * entry. Every member calls {@link #assign} when it applies the entry. The first member then calls
- * {@link #complete} for its response.
+ * <p>A login takes three steps. The member that receives it puts a {@link #newPrefix} into the log
+ * entry. Every member calls {@link #assign} when it applies the entry. The member that received the
+ * login then calls {@link #complete} for its response.
  */
 public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
     /**
      * The start of a new token. It goes through the log, so that all members create the same token.
      */
-    String prefix();
+    String newPrefix();
 
     /**
      * Registers a new token. Every member calls this when applying.
      *
-     * @param index the log index before the entry with the token
-     * @return the token; empty if the member that responds to the request creates it
+     * @param index the index of the log entry just before the login's entry
+     * @return the token; empty if {@link #complete} creates it instead, as for JWT
      */
     String assign(String prefix, String user, long index);
 
@@ -35,14 +35,14 @@ public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
      * The log index that must be applied before this member can know the token; -1 if it is not a
      * token of this type.
      */
-    long index(String token);
+    long requiredIndex(String token);
 
     /**
      * Returns the user of a token, or refuses an invalid token.
      *
      * @param authRevision the current revision of the auth store, for tokens that contain none
      */
-    Caller caller(String token, long authRevision) throws RefusedException;
+    Caller callerOf(String token, long authRevision) throws RefusedException;
 
     /** Call this when a user was deleted or has a new password. */
     void forgetUser(String user);
@@ -51,7 +51,7 @@ public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
     void forgetAll();
 
     /** Removes expired tokens. Call this periodically. */
-    void sweep();
+    void removeExpired();
 
     /**
      * Estimates the heap for the tokens that the member remembers. The default is for types of

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterVersionMetric {
     private final Membership membership;
     private final Labeled<Gauge> versions;
-    private @Nullable String shown;
+    private @Nullable String exportedVersion;
 
     public ClusterVersionMetric(Metrics metrics, Membership membership) {
         this.membership = membership;
@@ -26,18 +26,18 @@ public final class ClusterVersionMetric {
     }
 
     /** Updates the metric if the version has changed. Only the apply loop may call this. */
-    public void follow() {
-        String now = membership.view().version();
-        if (Objects.equals(now, shown)) {
+    public void update() {
+        String current = membership.view().version();
+        if (Objects.equals(current, exportedVersion)) {
             return;
         }
-        if (shown != null) {
-            versions.with(majorMinor(shown)).set(0);
+        if (exportedVersion != null) {
+            versions.with(majorMinor(exportedVersion)).set(0);
         }
-        if (now != null) {
-            versions.with(majorMinor(now)).set(1);
+        if (current != null) {
+            versions.with(majorMinor(current)).set(1);
         }
-        shown = now;
+        exportedVersion = current;
     }
 
     private static String majorMinor(String version) {

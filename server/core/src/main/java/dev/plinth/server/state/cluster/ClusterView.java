@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
  * The state of the cluster at one moment. Immutable.
  *
  * @param members by id, in ascending unsigned order
- * @param removed ids that may never be used again
+ * @param removedIds ids that may never be used again
  * @param version the cluster version, such as {@code 3.7.0}; null until the cluster has agreed on
  *     one
  * @param downgradeTarget target version of a downgrade in progress, null if there is none
  */
 public record ClusterView(
         NavigableMap<Long, ClusterMember> members,
-        Set<Long> removed,
+        Set<Long> removedIds,
         @Nullable String version,
         @Nullable String downgradeTarget) {
 
@@ -55,14 +55,17 @@ public record ClusterView(
         NavigableMap<Long, ClusterMember> changed = copyOfMembers();
         changed.put(member.id(), member);
         return new ClusterView(
-                Collections.unmodifiableNavigableMap(changed), removed, version, downgradeTarget);
+                Collections.unmodifiableNavigableMap(changed),
+                removedIds,
+                version,
+                downgradeTarget);
     }
 
     /** Returns a view without this member, in which its id counts as removed. */
     ClusterView withoutMember(long id) {
         NavigableMap<Long, ClusterMember> changed = copyOfMembers();
         changed.remove(id);
-        Set<Long> newRemoved = new TreeSet<>(removed);
+        Set<Long> newRemoved = new TreeSet<>(removedIds);
         newRemoved.add(id);
         return new ClusterView(
                 Collections.unmodifiableNavigableMap(changed),
@@ -73,7 +76,7 @@ public record ClusterView(
 
     /** Returns a view in which this id counts as removed. The members stay as they are. */
     ClusterView withRemoved(long id) {
-        Set<Long> newRemoved = new TreeSet<>(removed);
+        Set<Long> newRemoved = new TreeSet<>(removedIds);
         newRemoved.add(id);
         return new ClusterView(
                 members, Collections.unmodifiableSet(newRemoved), version, downgradeTarget);
@@ -84,18 +87,18 @@ public record ClusterView(
      * its connections while the others still need its vote.
      */
     public ClusterView withoutRemovalOf(long id) {
-        Set<Long> newRemoved = new TreeSet<>(removed);
+        Set<Long> newRemoved = new TreeSet<>(removedIds);
         newRemoved.remove(id);
         return new ClusterView(
                 members, Collections.unmodifiableSet(newRemoved), version, downgradeTarget);
     }
 
     ClusterView withVersion(String newVersion) {
-        return new ClusterView(members, removed, newVersion, downgradeTarget);
+        return new ClusterView(members, removedIds, newVersion, downgradeTarget);
     }
 
     ClusterView withDowngrade(@Nullable String target) {
-        return new ClusterView(members, removed, version, target);
+        return new ClusterView(members, removedIds, version, target);
     }
 
     private NavigableMap<Long, ClusterMember> copyOfMembers() {

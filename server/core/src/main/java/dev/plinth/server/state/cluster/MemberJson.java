@@ -61,7 +61,8 @@ public final class MemberJson {
     }
 
     /**
-     * Parses a member. Ignores unknown fields.
+     * Parses a member, and the promotion flag that a configuration change may add to it. Ignores
+     * unknown fields.
      *
      * @throws IllegalArgumentException if the bytes are not a member
      */
@@ -110,8 +111,8 @@ public final class MemberJson {
             switch (field) {
                 case "id" -> id = Long.parseUnsignedLong(in.nextString());
                 case "name" -> name = in.nextString();
-                case "peerURLs" -> peerUrls = strings(in);
-                case "clientURLs" -> clientUrls = strings(in);
+                case "peerURLs" -> peerUrls = readStrings(in);
+                case "clientURLs" -> clientUrls = readStrings(in);
                 case "isLearner" -> isLearner = in.nextBoolean();
                 case "isPromote" -> isPromotion = in.nextBoolean();
                 default -> in.skipValue();
@@ -122,7 +123,7 @@ public final class MemberJson {
                 new ClusterMember(id, name, peerUrls, clientUrls, isLearner), isPromotion);
     }
 
-    private static List<String> strings(JsonReader in) throws IOException {
+    private static List<String> readStrings(JsonReader in) throws IOException {
         List<String> items = new ArrayList<>();
         in.beginArray();
         while (in.hasNext()) {

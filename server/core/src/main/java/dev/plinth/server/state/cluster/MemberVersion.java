@@ -16,7 +16,7 @@ public final class MemberVersion {
     private final Supplier<ClusterView> cluster;
     private final CompatVersion highest;
     private @Nullable CompatVersion lowest;
-    private boolean isUpToDate;
+    private boolean isCaughtUp;
 
     private MemberVersion(
             Supplier<ClusterView> cluster, @Nullable CompatVersion lowest, CompatVersion highest) {
@@ -42,15 +42,15 @@ public final class MemberVersion {
     }
 
     /**
-     * Returns the version to announce. After {@link #caughtUp}, this also makes that version the
-     * new lower limit.
+     * Returns the version to announce. After {@link #markCaughtUp}, this also makes that version
+     * the new lower limit.
      */
     public synchronized CompatVersion current() {
         CompatVersion found = versionFor(cluster.get());
         if (found == null || (lowest != null && found.compareTo(lowest) < 0)) {
             return lowest == null ? highest : lowest;
         }
-        if (isUpToDate) {
+        if (isCaughtUp) {
             lowest = found;
         }
         return found;
@@ -58,14 +58,15 @@ public final class MemberVersion {
 
     /**
      * The member's version while its cluster is being downgraded, otherwise null. Also null before
-     * {@link #caughtUp}, because the member may only be replaying an old downgrade from its log.
+     * {@link #markCaughtUp}, because the member may only be replaying an old downgrade from its
+     * log.
      */
-    public @Nullable CompatVersion beforeDowngrade() {
+    public @Nullable CompatVersion versionIfDowngrading() {
         if (cluster.get().downgradeTarget() == null) {
             return null;
         }
         synchronized (this) {
-            return isUpToDate ? current() : null;
+            return isCaughtUp ? current() : null;
         }
     }
 
@@ -75,20 +76,21 @@ public final class MemberVersion {
     }
 
     /**
-     * Records that the member has caught up with its cluster. From now on its version never falls,
-     * like that of a running etcd, so a cancelled downgrade restores the cluster's version. Until
-     * now it may have replayed versions that the cluster left long ago.
+     * Records that the member has caught up with its cluster. Until now, it may have replayed
+     * versions that the cluster left long ago. From now on, its version never falls, just as that
+     * of a running etcd cannot. So if a downgrade is cancelled, the cluster returns to its earlier
+     * version.
      */
-    public synchronized void caughtUp() {
-        isUpToDate = true;
+    public synchronized void markCaughtUp() {
+        isCaughtUp = true;
         // Called for its effect: it raises `lowest` to the present version.
         var _ = current();
     }
 
     /**
      * The version to announce in this state of the cluster. During a downgrade, that is the version
-     * above the target: a downgrade ends when all members announce its target, which must not
-     * happen before they are replaced by the older program.
+     * above the target. The reason is that a downgrade ends when all members announce the target,
+     * and it must not end before the older program has replaced them.
      */
     private static @Nullable CompatVersion versionFor(ClusterView view) {
         String target = view.downgradeTarget();
@@ -96,8 +98,8 @@ public final class MemberVersion {
         if (target == null || nearest == null) {
             return CompatVersion.ofCluster(view.version());
         }
-        // Plinth cannot run as 3.4, so for that target the nearest version is already the one above
-        // it.
+        // Plinth cannot run as 3.4. For that target, the nearest supported version is 3.5, which is
+        // already the version above the target.
         return Versions.compare(target, nearest.clusterVersion()) < 0 ? nearest : nearest.next();
     }
 }

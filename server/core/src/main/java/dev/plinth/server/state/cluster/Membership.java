@@ -70,7 +70,7 @@ public final class Membership implements ClusterState {
 
     /** Whether the cluster has removed this member. */
     public boolean isRemoved() {
-        return view.removed().contains(localId);
+        return view.removedIds().contains(localId);
     }
 
     public long clusterId() {
@@ -164,20 +164,20 @@ public final class Membership implements ClusterState {
 
     /** Returns the reason for rejecting the change; null if it is allowed. */
     public @Nullable RefusedException validate(ConfChange change) {
-        ClusterView now = view;
+        ClusterView current = view;
         long id = change.nodeId();
-        if (now.removed().contains(id)) {
+        if (current.removedIds().contains(id)) {
             return RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
         }
-        ClusterMember known = now.members().get(id);
+        ClusterMember known = current.members().get(id);
         return switch (change.type()) {
-            case ADD_NODE, ADD_LEARNER_NODE -> validateAdd(now, known, context(change));
-            case REMOVE_NODE -> validateRemoval(now, known);
+            case ADD_NODE, ADD_LEARNER_NODE -> validateAdd(current, known, parseContext(change));
+            case REMOVE_NODE -> validateRemoval(current, known);
             case UPDATE_NODE -> {
                 if (known == null) {
                     yield RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
                 }
-                yield hasUrlOf(now, id, context(change).member().peerUrls())
+                yield isAnyUrlTaken(current, id, parseContext(change).member().peerUrls())
                         ? RefusedException.of(EtcdError.PEER_URL_EXISTS)
                         : null;
             }
@@ -190,17 +190,17 @@ public final class Membership implements ClusterState {
      * took effect, so it is checked again here.
      */
     private static @Nullable RefusedException validateRemoval(
-            ClusterView now, @Nullable ClusterMember known) {
+            ClusterView current, @Nullable ClusterMember known) {
         if (known == null) {
             return RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
         }
-        return now.confState().voters().equals(List.of(known.id()))
+        return current.confState().voters().equals(List.of(known.id()))
                 ? RefusedException.of(EtcdError.NOT_ENOUGH_STARTED_MEMBERS)
                 : null;
     }
 
     private @Nullable RefusedException validateAdd(
-            ClusterView now, @Nullable ClusterMember known, MemberJson.Change change) {
+            ClusterView current, @Nullable ClusterMember known, MemberJson.Change change) {
         if (change.isPromotion()) {
             if (known == null) {
                 return RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
@@ -210,27 +210,30 @@ public final class Membership implements ClusterState {
         if (known != null) {
             return RefusedException.of(EtcdError.MEMBER_EXISTS);
         }
-        if (hasUrlOf(now, /* exceptId= */ 0, change.member().peerUrls())) {
+        if (isAnyUrlTaken(current, /* exceptId= */ 0, change.member().peerUrls())) {
             return RefusedException.of(EtcdError.PEER_URL_EXISTS);
         }
-        return change.member().isLearner() && now.learnerCount() >= learnersMax
+        return change.member().isLearner() && current.learnerCount() >= learnersMax
                 ? RefusedException.of(EtcdError.TOO_MANY_LEARNERS)
                 : null;
     }
 
     /** Whether any member except {@code exceptId} has one of these URLs; 0 excludes none. */
-    private static boolean hasUrlOf(ClusterView now, long exceptId, List<String> urls) {
-        return now.members().values().stream()
+    private static boolean isAnyUrlTaken(ClusterView current, long exceptId, List<String> urls) {
+        return current.members().values().stream()
                 .filter(member -> member.id() != exceptId)
                 .anyMatch(member -> member.peerUrls().stream().anyMatch(urls::contains));
     }
 
-    /** Applies a change that {@link #validate} has accepted. Call this within an entry. */
+    /**
+     * Applies a change that {@link #validate} has accepted. Call this only while the apply loop
+     * applies the change's log entry.
+     */
     public void apply(ConfChange change) {
         long id = change.nodeId();
         switch (change.type()) {
             case ADD_NODE, ADD_LEARNER_NODE -> {
-                MemberJson.Change context = context(change);
+                MemberJson.Change context = parseContext(change);
                 if (context.isPromotion()) {
                     promote(id);
                 } else {
@@ -238,7 +241,7 @@ public final class Membership implements ClusterState {
                 }
             }
             case REMOVE_NODE -> remove(id);
-            case UPDATE_NODE -> update(id, context(change).member().peerUrls());
+            case UPDATE_NODE -> update(id, parseContext(change).member().peerUrls());
         }
         backend.put(
                 SchemaBucket.META,
@@ -260,7 +263,7 @@ public final class Membership implements ClusterState {
     }
 
     private void promote(long id) {
-        ClusterMember old = required(id);
+        ClusterMember old = requireMember(id);
         store(
                 new ClusterMember(
                         id, old.name(), old.peerUrls(), old.clientUrls(), /* isLearner= */ false));
@@ -268,7 +271,7 @@ public final class Membership implements ClusterState {
     }
 
     private void update(long id, List<String> peerUrls) {
-        ClusterMember old = required(id);
+        ClusterMember old = requireMember(id);
         store(new ClusterMember(id, old.name(), peerUrls, old.clientUrls(), old.isLearner()));
         logWithIds()
                 .info(
@@ -282,7 +285,7 @@ public final class Membership implements ClusterState {
     }
 
     private void remove(long id) {
-        ClusterMember old = required(id);
+        ClusterMember old = requireMember(id);
         view = view.withoutMember(id);
         backend.delete(SchemaBucket.MEMBERS, utf8(MemberIds.text(id)));
         backend.put(SchemaBucket.MEMBERS_REMOVED, utf8(MemberIds.text(id)), REMOVED);
@@ -303,7 +306,7 @@ public final class Membership implements ClusterState {
             long memberId, String name, List<String> clientUrls, boolean persist) {
         ClusterMember old = view.members().get(memberId);
         if (old == null) {
-            if (view.removed().contains(memberId)) {
+            if (view.removedIds().contains(memberId)) {
                 logWithIds()
                         .warn(
                                 "skipped attributes update of removed member",
@@ -376,7 +379,7 @@ public final class Membership implements ClusterState {
         listeners.forEach(Runnable::run);
     }
 
-    private ClusterMember required(long id) {
+    private ClusterMember requireMember(long id) {
         ClusterMember member = view.members().get(id);
         if (member == null) {
             throw new IllegalStateException("no member " + MemberIds.text(id));
@@ -385,7 +388,7 @@ public final class Membership implements ClusterState {
     }
 
     /** Parses the JSON in the field {@code context} of a change, which describes the member. */
-    private static MemberJson.Change context(ConfChange change) {
+    private static MemberJson.Change parseContext(ConfChange change) {
         var bytes = change.context();
         if (bytes == null) {
             throw new IllegalStateException(

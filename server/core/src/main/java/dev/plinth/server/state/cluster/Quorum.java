@@ -17,28 +17,28 @@ public final class Quorum {
     }
 
     /**
-     * Whether {@code counted} voters are a majority of {@code voters}. A group without voters never
-     * has a majority.
+     * Whether {@code available} voters are a majority of {@code voters}. A group without voters
+     * never has a majority.
      */
-    public static boolean isMajority(long counted, int voters) {
-        return counted >= size(voters);
+    public static boolean isMajority(long available, int voters) {
+        return available >= size(voters);
     }
 
-    /** Whether the voters that count are a majority. */
-    public static boolean isMajority(Collection<Long> voters, LongPredicate counts) {
-        return isMajority(voters.stream().filter(counts::test).count(), voters.size());
+    /** Whether the available voters are a majority. */
+    public static boolean isMajority(Collection<Long> voters, LongPredicate isAvailable) {
+        return isMajority(voters.stream().filter(isAvailable::test).count(), voters.size());
     }
 
     /**
-     * Whether there is a majority both before and after a voter's removal. The majority before it
-     * commits the removal, so the voter that is being removed may be part of that one.
+     * Whether there is a majority both before and after a voter's removal. The old configuration
+     * commits the removal, so the removed voter still counts toward the first majority.
      *
      * @param voters the number of voters before the removal
-     * @param othersCounted how many of the other voters count
+     * @param othersAvailable how many of the other voters are available
      */
     public static boolean survivesRemoval(
-            int voters, long othersCounted, boolean removedVoterCounts) {
-        return isMajority(othersCounted + (removedVoterCounts ? 1 : 0), voters)
-                && isMajority(othersCounted, voters - 1);
+            int voters, long othersAvailable, boolean isRemovedVoterAvailable) {
+        return isMajority(othersAvailable + (isRemovedVoterAvailable ? 1 : 0), voters)
+                && isMajority(othersAvailable, voters - 1);
     }
 }

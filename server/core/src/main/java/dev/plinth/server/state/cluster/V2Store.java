@@ -21,7 +21,7 @@ import java.util.TreeMap;
  */
 public final class V2Store {
     private static final int HISTORY_CAPACITY = 1000;
-    private static final String NEVER = "0001-01-01T00:00:00Z";
+    private static final String NO_EXPIRY_TIME = "0001-01-01T00:00:00Z";
 
     private final StringBuilder out = new StringBuilder(8192);
 
@@ -29,14 +29,14 @@ public final class V2Store {
 
     public static String write(ClusterView cluster) {
         V2Store store = new V2Store();
-        store.document(cluster);
+        store.writeDocument(cluster);
         return store.out.toString();
     }
 
     /** Writes the whole store to {@link #out}. */
-    private void document(ClusterView cluster) {
+    private void writeDocument(ClusterView cluster) {
         Map<String, Runnable> top = new TreeMap<>();
-        top.put("0", () -> writeDirectory("/0", cluster(cluster)));
+        top.put("0", () -> writeDirectory("/0", clusterChildren(cluster)));
         top.put("1", () -> writeDirectory("/1", Map.of()));
         out.append("{\"Root\":");
         writeDirectory("/", top);
@@ -71,13 +71,13 @@ public final class V2Store {
     }
 
     /** The children of {@code /0}: the name of each, and an action that writes it. */
-    private Map<String, Runnable> cluster(ClusterView cluster) {
+    private Map<String, Runnable> clusterChildren(ClusterView cluster) {
         Map<String, Runnable> children = new TreeMap<>();
-        children.put("members", () -> writeDirectory("/0/members", members(cluster)));
-        if (!cluster.removed().isEmpty()) {
+        children.put("members", () -> writeDirectory("/0/members", memberChildren(cluster)));
+        if (!cluster.removedIds().isEmpty()) {
             children.put(
                     "removed_members",
-                    () -> writeDirectory("/0/removed_members", removed(cluster)));
+                    () -> writeDirectory("/0/removed_members", removedMemberChildren(cluster)));
         }
         String version = cluster.version();
         if (version != null) {
@@ -87,7 +87,7 @@ public final class V2Store {
     }
 
     /** The children of {@code /0/members}. */
-    private Map<String, Runnable> members(ClusterView cluster) {
+    private Map<String, Runnable> memberChildren(ClusterView cluster) {
         Map<String, Runnable> children = new TreeMap<>();
         for (ClusterMember member : cluster.members().values()) {
             String id = MemberIds.text(member.id());
@@ -107,9 +107,9 @@ public final class V2Store {
     }
 
     /** The children of {@code /0/removed_members}. */
-    private Map<String, Runnable> removed(ClusterView cluster) {
+    private Map<String, Runnable> removedMemberChildren(ClusterView cluster) {
         Map<String, Runnable> children = new TreeMap<>();
-        for (long id : cluster.removed()) {
+        for (long id : cluster.removedIds()) {
             String text = MemberIds.text(id);
             children.put(text, () -> writeValue("/0/removed_members/" + text, ""));
         }
@@ -154,7 +154,8 @@ public final class V2Store {
 
     private void writeNodeStart(String path, String text) {
         JsonStrings.appendAsGo(out.append("{\"Path\":"), path);
-        out.append(",\"CreatedIndex\":0,\"ModifiedIndex\":0,\"ExpireTime\":\"").append(NEVER);
+        out.append(",\"CreatedIndex\":0,\"ModifiedIndex\":0,\"ExpireTime\":\"")
+                .append(NO_EXPIRY_TIME);
         JsonStrings.appendAsGo(out.append("\",\"Value\":"), text).append(",\"Children\":");
     }
 }

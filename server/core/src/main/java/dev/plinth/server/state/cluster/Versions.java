@@ -2,7 +2,10 @@ package dev.plinth.server.state.cluster;
 
 import java.util.regex.Pattern;
 
-/** Compares versions in the format {@code major.minor.patch}. */
+/**
+ * Recognizes and compares versions in the format {@code major.minor.patch}, and derives cluster
+ * versions from them.
+ */
 public final class Versions {
     private static final Pattern RELEASE =
             Pattern.compile("\\d{1,9}\\.\\d{1,9}\\.\\d{1,9}([-+].*)?");
@@ -15,10 +18,10 @@ public final class Versions {
      * @throws IllegalArgumentException if a version does not consist of three numbers
      */
     public static int compare(String left, String right) {
-        int[] a = parts(left);
-        int[] b = parts(right);
-        for (int i = 0; i < a.length; i++) {
-            int order = Integer.compare(a[i], b[i]);
+        int[] leftParts = parts(left);
+        int[] rightParts = parts(right);
+        for (int i = 0; i < leftParts.length; i++) {
+            int order = Integer.compare(leftParts[i], rightParts[i]);
             if (order != 0) {
                 return order;
             }
@@ -34,12 +37,12 @@ public final class Versions {
     }
 
     /** The cluster version for a release: {@code major.minor.0}. */
-    public static String cluster(String release) {
-        return minor(release) + ".0";
+    public static String toClusterVersion(String release) {
+        return majorMinor(release) + ".0";
     }
 
     /** {@code major.minor} of a version. */
-    public static String minor(String version) {
+    public static String majorMinor(String version) {
         return version.substring(0, version.indexOf('.', version.indexOf('.') + 1));
     }
 
@@ -48,9 +51,9 @@ public final class Versions {
      * patch numbers.
      */
     public static boolean isOneMinorBelow(String lower, String upper) {
-        int[] a = parts(lower);
-        int[] b = parts(upper);
-        return a[0] == b[0] && a[1] == b[1] - 1;
+        int[] lowerParts = parts(lower);
+        int[] upperParts = parts(upper);
+        return lowerParts[0] == upperParts[0] && lowerParts[1] == upperParts[1] - 1;
     }
 
     private static int[] parts(String version) {

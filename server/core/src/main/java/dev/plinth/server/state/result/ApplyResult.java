@@ -16,14 +16,16 @@ public sealed interface ApplyResult {
      * A compaction was accepted. Reads below its revision are rejected from now on.
      *
      * @param revision the store's current revision, for the response header
-     * @param physical completes when the compacted data has been deleted. A request with {@code
-     *     physical} set is only answered then
+     * @param physicalDeletion completes when the compacted data has been deleted. A request with
+     *     {@code physicalDeletion} set is only answered then
      */
-    record Compacted(long revision, CompletionStage<Void> physical) implements ApplyResult {}
+    record Compacted(long revision, CompletionStage<Void> physicalDeletion)
+            implements ApplyResult {}
 
     /**
-     * The client gets an error. Usually every member has rejected the request. But a write has
-     * still happened if only this member has exceeded its quota, or could not build the response.
+     * The client gets an error. Usually every member has rejected the request. But in two cases,
+     * the write has still happened: if only this member has exceeded its quota, and if it could not
+     * build the response.
      */
     record Refused(RefusedException reason) implements ApplyResult {}
 }

@@ -47,13 +47,13 @@ public final class RefusedException extends Exception {
     }
 
     /** Creates an exception that clients see as status Unknown with exactly this text. */
-    public static RefusedException unmapped(String text) {
+    public static RefusedException withUnknownStatus(String text) {
         return new RefusedException(EtcdError.UNMAPPED, text);
     }
 
     /**
-     * Finds the exception with which a {@code CompletionStage} failed, whether wrapped or not.
-     * Creates one for any other failure.
+     * Converts the failure of a {@code CompletionStage}. If that is or wraps a {@code
+     * RefusedException}, returns that exception. Otherwise creates one with the status Unknown.
      */
     public static RefusedException of(Throwable failure) {
         Throwable cause =
@@ -62,7 +62,7 @@ public final class RefusedException extends Exception {
                         : failure;
         return cause instanceof RefusedException refused
                 ? refused
-                : unmapped(String.valueOf(cause.getMessage()));
+                : withUnknownStatus(String.valueOf(cause.getMessage()));
     }
 
     /** Whether the status is Unavailable, whatever the error's own code is. */

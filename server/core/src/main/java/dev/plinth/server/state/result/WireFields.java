@@ -24,7 +24,7 @@ public final class WireFields {
      * Writes the tag and the length of a field with bytes or a message. The caller writes its
      * content.
      */
-    public static int putLength(byte[] array, int at, int field, int length) {
+    public static int putTagAndLength(byte[] array, int at, int field, int length) {
         int tag = field << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED;
         return putVarint(array, putVarint(array, at, tag), length);
     }

@@ -18,7 +18,7 @@ import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.Histogram;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.cluster.V2Store;
@@ -68,7 +68,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
     private final Clock clock;
     private final Histogram syncSeconds;
     private final Histogram totalSeconds;
-    private final AtomicLong received = new AtomicLong();
+    private final AtomicLong transfersBegun = new AtomicLong();
     private volatile Supplier<DiskQuota> diskQuota = () -> DiskQuota.UNLIMITED;
 
     public ReceivedSnapshots(Disk disk, Path folder, Log log, Metrics metrics, Clock clock) {
@@ -92,7 +92,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
      * Sets the disk quota. A transfer that exceeds it fails, rather than take the disk space that
      * other stores (keyspaces) need.
      */
-    public void limitBy(Supplier<DiskQuota> newQuota) {
+    public void setDiskQuota(Supplier<DiskQuota> newQuota) {
         diskQuota = newQuota;
     }
 
@@ -110,7 +110,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
     }
 
     /** Durably replaces the member's database with the one for the snapshot at an index. */
-    public void adopt(long index, Path database) throws IOException {
+    public void install(long index, Path database) throws IOException {
         disk.rename(path(index), database);
         disk.syncDirectory(folder);
     }
@@ -128,7 +128,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
 
     @Override
     public IncomingDatabase begin(SnapshotMetadata snapshot) throws IOException {
-        Path temporary = folder.resolve("tmp" + received.incrementAndGet());
+        Path temporary = folder.resolve("tmp" + transfersBegun.incrementAndGet());
         log.info(
                 "receiving database snapshot",
                 "snapshot-index",
@@ -137,7 +137,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
                 snapshot.index(),
                 "path",
                 temporary.toString());
-        return new Incoming(
+        return new IncomingFile(
                 snapshot.index(),
                 temporary,
                 disk.open(
@@ -149,14 +149,14 @@ public final class ReceivedSnapshots implements SnapshotSink {
                         OpenFlag.TRUNCATE));
     }
 
-    private final class Incoming implements IncomingDatabase {
+    private final class IncomingFile implements IncomingDatabase {
         private final long announcedIndex;
         private final Path temporary;
         private final DiskFile file;
-        private final ByteBuffer block =
+        private final ByteBuffer buffer =
                 ByteBuffer.allocateDirect(256 << 10).order(ByteOrder.LITTLE_ENDIAN);
         private final long begunNanos = clock.monotonicNanos();
-        private long length;
+        private long writtenBytes;
 
         /** The offset up to which the kernel was told to write the file to the device. */
         private long writebackStartedUpTo;
@@ -164,7 +164,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
         /** The offset up to which the kernel has written the file to the device. */
         private long writebackEndedUpTo;
 
-        Incoming(long announcedIndex, Path temporary, DiskFile file) {
+        IncomingFile(long announcedIndex, Path temporary, DiskFile file) {
             this.announcedIndex = announcedIndex;
             this.temporary = temporary;
             this.file = file;
@@ -173,29 +173,30 @@ public final class ReceivedSnapshots implements SnapshotSink {
         @Override
         public void write(ByteBuffer bytes) throws IOException {
             while (bytes.hasRemaining()) {
-                int taken = Math.min(bytes.remaining(), block.remaining());
-                block.put(bytes.slice(bytes.position(), taken));
+                int taken = Math.min(bytes.remaining(), buffer.remaining());
+                buffer.put(bytes.slice(bytes.position(), taken));
                 bytes.position(bytes.position() + taken);
-                if (!block.hasRemaining()) {
+                if (!buffer.hasRemaining()) {
                     flush();
                 }
             }
         }
 
         private void flush() throws IOException {
-            if (!diskQuota.get().mayReceive(announcedIndex, length)) {
+            if (!diskQuota.get().mayReceiveSnapshot(announcedIndex, writtenBytes)) {
                 throw new IOException(
                         temporary + ": the rest of the disk is kept for the other stores");
             }
-            block.flip();
-            if (block.hasRemaining()) {
-                file.pwrite(MemorySegment.ofBuffer(block), length);
-                length += block.limit();
+            buffer.flip();
+            if (buffer.hasRemaining()) {
+                file.pwrite(MemorySegment.ofBuffer(buffer), writtenBytes);
+                writtenBytes += buffer.limit();
             }
-            block.clear();
-            if (length - writebackStartedUpTo >= WRITEBACK_BYTES) {
-                file.startWriteback(writebackStartedUpTo, length - writebackStartedUpTo);
-                // This slows down a sender that is faster than the device.
+            buffer.clear();
+            if (writtenBytes - writebackStartedUpTo >= WRITEBACK_BYTES) {
+                file.startWriteback(writebackStartedUpTo, writtenBytes - writebackStartedUpTo);
+                // Wait until the previous step has reached the device. This slows down a sender
+                // that is faster than the device.
                 if (writebackStartedUpTo > writebackEndedUpTo) {
                     file.awaitWriteback(
                             writebackEndedUpTo, writebackStartedUpTo - writebackEndedUpTo);
@@ -205,51 +206,51 @@ public final class ReceivedSnapshots implements SnapshotSink {
                     }
                     writebackEndedUpTo = writebackStartedUpTo;
                 }
-                writebackStartedUpTo = length;
+                writebackStartedUpTo = writtenBytes;
             }
         }
 
         @Override
-        public Snapshot keep(Snapshot announced) throws IOException {
+        public Snapshot persist(Snapshot announced) throws IOException {
             flush();
-            long syncNanos = clock.monotonicNanos();
+            long syncStartNanos = clock.monotonicNanos();
             file.fsync();
-            syncSeconds.observeNanos(clock.monotonicNanos() - syncNanos);
+            syncSeconds.observeNanos(clock.monotonicNanos() - syncStartNanos);
             file.close();
-            Snapshot found;
+            Snapshot actual;
             try {
-                found = actualSnapshot(announced);
+                actual = actualSnapshot(announced);
             } catch (IOException | RuntimeException e) {
                 throw new IOException(
                         "not a database at index " + announced.index() + ": " + e.getMessage(), e);
             }
-            disk.rename(temporary, path(found.index()));
+            disk.rename(temporary, path(actual.index()));
             disk.syncDirectory(folder);
             long nanos = clock.monotonicNanos() - begunNanos;
             totalSeconds.observeNanos(nanos);
             log.info(
                     "saved database snapshot to disk",
                     "path",
-                    path(found.index()),
+                    path(actual.index()),
                     "bytes",
-                    length,
+                    writtenBytes,
                     "size",
-                    ByteSizes.text(length));
+                    ByteSizes.text(writtenBytes));
             log.info(
                     "received and saved database snapshot",
                     "snapshot-index",
-                    found.index(),
+                    actual.index(),
                     "bytes",
-                    length,
+                    writtenBytes,
                     "incoming-snapshot-index",
-                    found.index(),
+                    actual.index(),
                     "incoming-snapshot-size-bytes",
-                    length,
+                    writtenBytes,
                     "incoming-snapshot-size",
-                    ByteSizes.text(length),
+                    ByteSizes.text(writtenBytes),
                     "download-took",
                     GoDuration.format(nanos));
-            return found;
+            return actual;
         }
 
         /**
@@ -266,11 +267,13 @@ public final class ReceivedSnapshots implements SnapshotSink {
             if (newer == null) {
                 throw new IOException("its consistent index is " + index);
             }
-            // The new description has only the members. If the announced one has keys of etcd's V2
-            // API, keep its data, so that the check before the installation still finds them.
-            Bytes store = announced.data();
-            boolean hasV2Data = store != null && V2Data.firstPath(store.toArray()) != null;
-            return hasV2Data ? new Snapshot(store, newer.metadata()) : newer;
+            // A snapshot's data is etcd's V2 store, and describeNewer() puts only the members into
+            // it. If the announced store also has keys of the V2 API, keep that store, so that the
+            // check before the installation still finds those keys.
+            Bytes v2Store = announced.data();
+            boolean hasV2Data =
+                    v2Store != null && V2DataGuard.firstDataPath(v2Store.toArray()) != null;
+            return hasV2Data ? new Snapshot(v2Store, newer.metadata()) : newer;
         }
 
         private long consistentIndex() throws IOException {
@@ -285,12 +288,12 @@ public final class ReceivedSnapshots implements SnapshotSink {
                                             .withInitialMapBytes(0)
                                             .withPopulate(false));
                     ReadTransaction read = database.beginRead()) {
-                if (read.sizeBytes() > length) {
+                if (read.sizeBytes() > writtenBytes) {
                     throw new IOException(
                             String.format(
                                     Locale.ROOT,
                                     "received %d of %d bytes",
-                                    length,
+                                    writtenBytes,
                                     read.sizeBytes()));
                 }
                 Bucket meta = read.bucket(SchemaBucket.META.nameBytes());

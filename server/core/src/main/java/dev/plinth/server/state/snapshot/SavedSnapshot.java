@@ -10,16 +10,14 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies the database out of a file from {@code snapshot save}, and holds the checksum that was
- * computed and the one that the file contains.
+ * Copies the database out of a file from {@code snapshot save}. An instance is the result of that:
+ * the computed checksum, and the one that the file contains.
  *
- * <pre>
- * snapshot file   database, a multiple of 512 bytes; 32 bytes SHA-256 of it (absent from a copy of a
- *                 member's own file)
- * </pre>
+ * <p>The file has the database, whose size is a multiple of 512 bytes, followed by its SHA-256 of
+ * 32 bytes. A plain copy of a member's database file has no checksum.
  */
 public final class SavedSnapshot {
-    private static final int GRAIN_BYTES = 512;
+    private static final int BLOCK_BYTES = 512;
     private static final int CHECKSUM_BYTES = 32;
     private static final int BUFFER_BYTES = 1 << 20;
 
@@ -28,17 +26,17 @@ public final class SavedSnapshot {
         void copied(long bytes) throws IOException;
     }
 
-    private final byte[] found;
-    private final byte @Nullable [] expected;
+    private final byte[] computedChecksum;
+    private final byte @Nullable [] storedChecksum;
 
-    private SavedSnapshot(byte[] found, byte @Nullable [] expected) {
-        this.found = found;
-        this.expected = expected;
+    private SavedSnapshot(byte[] computedChecksum, byte @Nullable [] storedChecksum) {
+        this.computedChecksum = computedChecksum;
+        this.storedChecksum = storedChecksum;
     }
 
     /** Whether a snapshot file of this size has a database and a checksum. */
     public static boolean hasChecksum(long fileBytes) {
-        return fileBytes > GRAIN_BYTES && fileBytes % GRAIN_BYTES == CHECKSUM_BYTES;
+        return fileBytes > BLOCK_BYTES && fileBytes % BLOCK_BYTES == CHECKSUM_BYTES;
     }
 
     /** Copies the database out of the file. The caller compares the checksums. */
@@ -56,7 +54,7 @@ public final class SavedSnapshot {
         }
         // The database and the buffer are multiples of 512 bytes, so the last read contains the
         // whole checksum.
-        boolean hasChecksum = read % GRAIN_BYTES == CHECKSUM_BYTES;
+        boolean hasChecksum = read % BLOCK_BYTES == CHECKSUM_BYTES;
         int end = hasChecksum ? read - CHECKSUM_BYTES : read;
         out.write(buffer, 0, end);
         progress.copied(copied + end);
@@ -65,13 +63,13 @@ public final class SavedSnapshot {
     }
 
     /** The checksum of what was copied. */
-    public byte[] found() {
-        return found.clone();
+    public byte[] computedChecksum() {
+        return computedChecksum.clone();
     }
 
     /** The checksum in the file; null if it has none. */
-    public byte @Nullable [] expected() {
-        return expected == null ? null : expected.clone();
+    public byte @Nullable [] storedChecksum() {
+        return storedChecksum == null ? null : storedChecksum.clone();
     }
 
     public static MessageDigest sha256() {

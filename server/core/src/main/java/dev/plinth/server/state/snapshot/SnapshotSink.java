@@ -12,7 +12,7 @@ public interface SnapshotSink {
         void write(ByteBuffer bytes) throws IOException;
 
         /**
-         * Makes the file durable under a name that contains the index.
+         * Makes the file durable under a name that contains the snapshot's raft index.
          *
          * @param announced what the sender's message says about the database
          * @return the snapshot that the database really holds. This is newer than announced if the
@@ -21,7 +21,7 @@ public interface SnapshotSink {
          * @throws IOException if it cannot be stored, or is older than announced. The caller must
          *     then {@link #discard} it.
          */
-        Snapshot keep(Snapshot announced) throws IOException;
+        Snapshot persist(Snapshot announced) throws IOException;
 
         void discard();
     }

@@ -4,7 +4,7 @@ import dev.plinth.raft.Message;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 
-/** Provides this member's current state, for a member that is too far behind. */
+/** Provides this member's current state as a snapshot for a follower that is too far behind. */
 public interface SnapshotSource {
     /** A state that stays unchanged until the caller closes it. Not thread-safe. */
     interface PinnedSnapshot extends AutoCloseable {

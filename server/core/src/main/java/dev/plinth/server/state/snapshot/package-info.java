@@ -1,4 +1,4 @@
-/** Whole databases on their way from a leader to a member that is too far behind. */
+/** Transfers snapshots of the whole database from a leader to a member that is too far behind. */
 @NullMarked
 package dev.plinth.server.state.snapshot;
 

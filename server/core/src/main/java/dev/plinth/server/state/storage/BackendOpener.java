@@ -60,13 +60,13 @@ public final class BackendOpener {
      * stores share the process.
      */
     private void limitBuffer(Backend backend) {
-        MemoryQuota buffer =
+        MemoryQuota bufferQuota =
                 quotas.of(StoreQuotas.Kind.WRITE_BUFFER)
-                        .withTotal(backend::usualBufferBytesMax)
-                        .withUsage(backend::bufferedHeapBytes);
+                        .setTotalSource(backend::usualBufferBytesMax)
+                        .setUsageSource(backend::bufferedHeapBytes);
         backend.limitBuffer(() -> {
-            buffer.refresh();
-            return buffer.limitBytes();
+            bufferQuota.refresh();
+            return bufferQuota.limitBytes();
         });
     }
 
@@ -94,7 +94,7 @@ public final class BackendOpener {
                                                         () -> logWaitingForLock(file))));
         // Damage that was found in a previous file does not concern this one.
         damage.forget();
-        database.onDamage(damage::found);
+        database.onDamage(damage::record);
         // The file may use half of the memory as page cache. The other half is for the heap, the
         // key index and other programs.
         database.limitCache(() -> options.memoryBytes().getAsLong() / 2);
@@ -115,7 +115,8 @@ public final class BackendOpener {
         if (options.spillBytes() > 0) {
             backend.spillTo(disk, file.resolveSibling(SCRATCH_NAME), options.spillBytes());
         }
-        // Keyspaces have elastic logs. They are often idle, so their committer may sleep for long.
+        // Only keyspaces have an elastic log, whose segment size follows the load. Keyspaces are
+        // often idle, so their committer may sleep for long.
         if (options.wal().isElastic()) {
             backend.restWhenIdle();
         }

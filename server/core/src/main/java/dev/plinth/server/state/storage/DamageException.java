@@ -24,7 +24,7 @@ public final class DamageException extends StartException {
     /**
      * Creates the exception for a failed start: a {@code DamageException} if the cause is damage.
      */
-    public static StartException of(String message, Exception cause) {
+    public static StartException forFailedStart(String message, Exception cause) {
         return isDamage(cause)
                 ? new DamageException(message, cause)
                 : new StartException(message, cause);
@@ -42,14 +42,14 @@ public final class DamageException extends StartException {
      * Searches a failure, its causes and its suppressed exceptions for damage to the database's
      * content. Returns the message of that error, or null if there is none.
      */
-    public static @Nullable String inDatabase(Throwable failure) {
+    public static @Nullable String findDatabaseDamage(Throwable failure) {
         if (failure instanceof DatabaseException.Corrupted
                 || failure instanceof StoreCorruptedException) {
             return failure.getMessage();
         }
         return Stream.concat(
                         Stream.ofNullable(failure.getCause()), Stream.of(failure.getSuppressed()))
-                .map(DamageException::inDatabase)
+                .map(DamageException::findDatabaseDamage)
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(null);

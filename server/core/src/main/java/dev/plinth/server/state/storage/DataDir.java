@@ -14,14 +14,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The directories of a member.
+ * Names, creates and checks the directories of a member, and deletes what interrupted work has left
+ * in them.
  *
  * <pre>
  *  DATA-DIR/            0700
  *   member/            0700
  *     snap/            0700   db, TERM-INDEX.snap
  *     wal/             0700   or --wal-dir
- *   proxy              0600   see {@link MarkFile#ofOlderPrograms}
+ *   proxy              0600   see {@link MarkFile#blockingOlderPrograms}
  * </pre>
  */
 public final class DataDir {
@@ -85,7 +86,7 @@ public final class DataDir {
      *
      * @throws StartException if its content is too old for current releases, or half restored
      */
-    public boolean isUsed() throws StartException {
+    public boolean wasUsedBefore() throws StartException {
         List<String> names;
         boolean hasProxy;
         try {
@@ -162,9 +163,9 @@ public final class DataDir {
         createAndCheckWritable(snap(), "cannot write to snapshot directory: ");
         try {
             if (!disk.exists(wal)) {
-                createAll(wal);
+                createDirectories(wal);
             }
-            touch(wal);
+            checkWritableAndSync(wal);
         } catch (IOException e) {
             throw new StartException("cannot write to WAL directory: " + e.getMessage(), e);
         }
@@ -173,20 +174,20 @@ public final class DataDir {
     private void createAndCheckWritable(Path folder, String errorPrefix) throws StartException {
         try {
             if (disk.exists(folder)) {
-                warnOfMode(folder);
+                warnUnlessOwnerOnly(folder);
             } else {
-                createAll(folder);
+                createDirectories(folder);
             }
-            touch(folder);
+            checkWritableAndSync(folder);
         } catch (IOException e) {
             throw new StartException(errorPrefix + e.getMessage(), e);
         }
     }
 
-    private void createAll(Path folder) throws IOException {
+    private void createDirectories(Path folder) throws IOException {
         Path parent = folder.toAbsolutePath().getParent();
         if (parent != null && !disk.exists(parent)) {
-            createAll(parent);
+            createDirectories(parent);
         }
         try {
             disk.createDirectory(folder, Disk.OWNER_DIRECTORY);
@@ -201,7 +202,7 @@ public final class DataDir {
         }
     }
 
-    private void warnOfMode(Path folder) throws IOException {
+    private void warnUnlessOwnerOnly(Path folder) throws IOException {
         int mode = disk.status(folder).mode();
         if (mode != Disk.OWNER_DIRECTORY) {
             log.warn(
@@ -223,12 +224,14 @@ public final class DataDir {
     }
 
     /**
-     * Creates and deletes a file, to check that the directory is writable and to make the names in
-     * it durable. The previous process may have ended because a sync of the directory failed. The
-     * kernel then considers the directory clean, and another sync would do nothing unless something
-     * in it changes first.
+     * Creates and deletes a file, and syncs the directory. This checks that the directory is
+     * writable, and makes the names in it durable.
+     *
+     * <p>A sync alone would not be enough if the previous process has ended because its own sync of
+     * the directory failed. The kernel then considers the directory clean, and does not sync it
+     * until something in it changes.
      */
-    private void touch(Path folder) throws IOException {
+    private void checkWritableAndSync(Path folder) throws IOException {
         Path probe = folder.resolve(".touch");
         disk.open(probe, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE).close();
         disk.unlink(probe);

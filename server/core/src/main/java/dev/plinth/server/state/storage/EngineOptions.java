@@ -17,20 +17,21 @@ import org.jspecify.annotations.Nullable;
  * @param database how to open the page file
  * @param backend when buffered changes become durable; flags for the batch size take precedence
  * @param memoryBytes the memory of the machine or the container
- * @param exactSnapshotCountMax if {@code --snapshot-count} is at most this, a raft snapshot forces
- *     a checkpoint of the database instead of waiting for the next one
- * @param spillBytes from which size on the changes of one entry go to a temporary file (see {@link
+ * @param forceCheckpointSnapshotCountMax if {@code --snapshot-count} is at most this, a raft
+ *     snapshot forces a checkpoint of the database instead of waiting for the next one
+ * @param spillBytes the size at which the changes of one entry move to a temporary file (see {@link
  *     Backend#spillTo}); 0 keeps all changes and their events on the heap
- * @param buildTurn limits the heap for building watch events from history. All stores with these
- *     options and with {@code spillBytes} above 0 share it
- * @param sortBytes the heap that such stores share to rebuild their indexes; null for no limit
+ * @param buildTurn limits the heap for building watch events from history. If {@code spillBytes} is
+ *     above 0, all stores with these options share this limit
+ * @param sortBytes has one permit for each byte of heap that those stores may use for sorting while
+ *     they rebuild their key indexes; null for no limit
  */
 public record EngineOptions(
         WalOptions wal,
         Options database,
         BackendOptions backend,
         LongSupplier memoryBytes,
-        long exactSnapshotCountMax,
+        long forceCheckpointSnapshotCountMax,
         int spillBytes,
         BuildTurn buildTurn,
         @Nullable Semaphore sortBytes) {
@@ -39,7 +40,7 @@ public record EngineOptions(
      * have to wait for its checkpoint. With a higher count, a snapshot waits for the next regular
      * checkpoint.
      */
-    private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
+    private static final long FORCE_CHECKPOINT_SNAPSHOT_COUNT_MAX = 20;
 
     /** The settings of a server. */
     public static final EngineOptions SERVER =
@@ -48,7 +49,7 @@ public record EngineOptions(
                     Backend.databaseOptions(),
                     BackendOptions.DEFAULT,
                     () -> Long.MAX_VALUE,
-                    EXACT_SNAPSHOT_COUNT_MAX);
+                    FORCE_CHECKPOINT_SNAPSHOT_COUNT_MAX);
 
     /** Settings for a store that has the heap to itself. */
     public EngineOptions(
@@ -56,27 +57,35 @@ public record EngineOptions(
             Options database,
             BackendOptions backend,
             LongSupplier memoryBytes,
-            long exactSnapshotCountMax) {
+            long forceCheckpointSnapshotCountMax) {
         this(
                 wal,
                 database,
                 backend,
                 memoryBytes,
-                exactSnapshotCountMax,
+                forceCheckpointSnapshotCountMax,
                 /* spillBytes= */ 0,
                 new BuildTurn(),
                 /* sortBytes= */ null);
     }
 
-    /** Settings for a database that fits into the memory, and whose snapshots can wait. */
+    /**
+     * Settings for a database that fits into the memory, and whose raft snapshots never force a
+     * checkpoint.
+     */
     public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
-        this(wal, database, backend, () -> Long.MAX_VALUE, /* exactSnapshotCountMax= */ 0);
+        this(
+                wal,
+                database,
+                backend,
+                () -> Long.MAX_VALUE,
+                /* forceCheckpointSnapshotCountMax= */ 0);
     }
 
     /**
-     * Returns a copy that shrinks the write buffer and the dirty pages between checkpoints in
-     * proportion to a small heap. Otherwise, under large writes, the buffer and its copies would
-     * take 100 MiB, and the pages 64 MiB more.
+     * Returns a copy for the given memory. On a small heap, it scales down two limits: the size of
+     * the write buffer, and the dirty pages between checkpoints. Otherwise, under large writes, the
+     * buffer and its copies would take 100 MiB, and the pages 64 MiB more.
      */
     public EngineOptions forMemory(MemoryPlan plan, LongSupplier totalBytes) {
         return new EngineOptions(
@@ -89,7 +98,7 @@ public record EngineOptions(
                         backend.checkpointIntervalNanos(),
                         plan.bufferBytes(backend.checkpointBytes())),
                 totalBytes,
-                exactSnapshotCountMax,
+                forceCheckpointSnapshotCountMax,
                 spillBytes,
                 buildTurn,
                 sortBytes);
@@ -99,8 +108,16 @@ public record EngineOptions(
      * Returns a copy for stores that share the heap, with other values for {@link #spillBytes},
      * {@link #buildTurn} and {@link #sortBytes}.
      */
-    public EngineOptions forSharedHeap(int bytes, BuildTurn turn, Semaphore sorting) {
+    public EngineOptions forSharedHeap(
+            int newSpillBytes, BuildTurn newBuildTurn, Semaphore newSortBytes) {
         return new EngineOptions(
-                wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes, turn, sorting);
+                wal,
+                database,
+                backend,
+                memoryBytes,
+                forceCheckpointSnapshotCountMax,
+                newSpillBytes,
+                newBuildTurn,
+                newSortBytes);
     }
 }

@@ -20,7 +20,7 @@ public final class FilePurge {
     private final Log log;
 
     /**
-     * @param suffix only files whose names end with this count
+     * @param suffix the end of the names of the files to count and delete
      * @param keptMax most files to keep; 0 keeps all
      */
     public FilePurge(Disk disk, Path folder, String suffix, long keptMax, Log log) {

@@ -19,7 +19,7 @@ public final class FillerAgent implements Agent {
     }
 
     /** Sets the callback that wakes this agent. Call it before the first turn. */
-    public void onWork(Runnable newWakeUp) {
+    public void setWakeUp(Runnable newWakeUp) {
         wakeUp = newWakeUp;
     }
 

@@ -26,9 +26,10 @@ import org.jspecify.annotations.Nullable;
  * Makes a member the only one in its cluster ({@code --force-new-cluster}). Appends committed
  * entries that remove all other members. The ids of the member and the cluster stay the same.
  *
- * <p>The whole log stays, and now counts as committed. etcd drops the entries after the commit
- * index in the log. But that index is only written together with the next entry, so entries after
- * it may already have been acknowledged to clients.
+ * <p>The whole log stays, and now counts as committed. etcd instead drops the entries after the
+ * commit index that the log has recorded. But that index lags behind, because it is only written
+ * together with the next entry. So the dropped entries may already have been acknowledged to
+ * clients.
  */
 public final class ForceNewCluster {
     private final WireForm form;
@@ -49,34 +50,34 @@ public final class ForceNewCluster {
      * @param members the members in the database
      * @return the changed log
      */
-    public OpenedLog apply(OpenedLog found, long appliedIndex, ClusterView members)
+    public OpenedLog apply(OpenedLog opened, long appliedIndex, ClusterView members)
             throws StartException {
-        List<Entry> kept = new ArrayList<>(found.entries());
+        List<Entry> kept = new ArrayList<>(opened.entries());
         long commit =
                 Math.max(
-                        Math.max(found.state().commit(), appliedIndex),
-                        kept.isEmpty() ? found.snapshotIndex() : kept.getLast().index());
+                        Math.max(opened.state().commit(), appliedIndex),
+                        kept.isEmpty() ? opened.snapshotIndex() : kept.getLast().index());
         try {
             SortedMap<Long, Boolean> others = learnerFlagsById(kept, appliedIndex, members);
-            Boolean isLearner = others.remove(found.metadata().memberId());
-            List<Entry> added = confChangeEntries(found, commit, isLearner, others.keySet());
-            found.log().append(added);
+            Boolean isLearner = others.remove(opened.metadata().memberId());
+            List<Entry> added = confChangeEntries(opened, commit, isLearner, others.keySet());
+            opened.log().append(added);
             long last = added.isEmpty() ? commit : added.getLast().index();
-            HardState state = new HardState(found.state().term(), found.state().vote(), last);
-            found.log().saveState(state);
-            found.log().sync();
+            HardState state = new HardState(opened.state().term(), opened.state().vote(), last);
+            opened.log().saveState(state);
+            opened.log().sync();
             log.info(
                     "forcing restart member",
                     "cluster-id",
-                    MemberIds.text(found.metadata().clusterId()),
+                    MemberIds.text(opened.metadata().clusterId()),
                     "local-member-id",
-                    MemberIds.text(found.metadata().memberId()),
+                    MemberIds.text(opened.metadata().memberId()),
                     "wal-commit-index",
-                    found.state().commit(),
+                    opened.state().commit(),
                     "commit-index",
                     last);
             kept.addAll(added);
-            return found.with(state, kept);
+            return opened.with(state, kept);
         } catch (IOException | RaftDecodeException e) {
             throw new StartException("cannot force a new cluster: " + e.getMessage(), e);
         }
@@ -84,22 +85,23 @@ public final class ForceNewCluster {
 
     /** The members after applying all entries, and whether each is a learner. */
     private static SortedMap<Long, Boolean> learnerFlagsById(
-            List<Entry> kept, long appliedIndex, ClusterView members) throws RaftDecodeException {
-        SortedMap<Long, Boolean> learners = new TreeMap<>(Long::compareUnsigned);
-        members.members().forEach((id, member) -> learners.put(id, member.isLearner()));
-        for (Entry entry : kept) {
+            List<Entry> entries, long appliedIndex, ClusterView members)
+            throws RaftDecodeException {
+        SortedMap<Long, Boolean> isLearnerById = new TreeMap<>(Long::compareUnsigned);
+        members.members().forEach((id, member) -> isLearnerById.put(id, member.isLearner()));
+        for (Entry entry : entries) {
             if (entry.index() <= appliedIndex || entry.type() != EntryType.CONF_CHANGE) {
                 continue;
             }
             ConfChange change = ConfChange.decode(entry.data());
             switch (change.type()) {
-                case ADD_NODE -> learners.put(change.nodeId(), false);
-                case ADD_LEARNER_NODE -> learners.put(change.nodeId(), true);
-                case REMOVE_NODE -> learners.remove(change.nodeId());
+                case ADD_NODE -> isLearnerById.put(change.nodeId(), false);
+                case ADD_LEARNER_NODE -> isLearnerById.put(change.nodeId(), true);
+                case REMOVE_NODE -> isLearnerById.remove(change.nodeId());
                 case UPDATE_NODE -> {}
             }
         }
-        return learners;
+        return isLearnerById;
     }
 
     /**
@@ -109,8 +111,8 @@ public final class ForceNewCluster {
      *     it is not in the cluster
      */
     private List<Entry> confChangeEntries(
-            OpenedLog found, long commit, @Nullable Boolean isLearner, Set<Long> others) {
-        long self = found.metadata().memberId();
+            OpenedLog opened, long commit, @Nullable Boolean isLearner, Set<Long> others) {
+        long self = opened.metadata().memberId();
         List<ConfChange> changes = new ArrayList<>();
         if (isLearner == null) {
             // etcd also uses this address if the database does not contain the member.
@@ -142,7 +144,7 @@ public final class ForceNewCluster {
         for (ConfChange change : changes) {
             entries.add(
                     Entry.of(
-                            found.state().term(),
+                            opened.state().term(),
                             commit + 1 + entries.size(),
                             EntryType.CONF_CHANGE,
                             Bytes.wrap(change.toBytes(form))));

@@ -16,33 +16,34 @@ import org.jspecify.annotations.Nullable;
  * Plinth, and would keep the cluster on the lower version even after {@code downgrade cancel}.
  */
 public final class FormerVersion {
-    private final MarkFile mark;
+    private final MarkFile file;
     private final Log log;
-    private @Nullable CompatVersion seen;
+    private @Nullable CompatVersion lastRecorded;
 
     public FormerVersion(Disk disk, DataDir dir, Log log) {
-        this.mark = new MarkFile(disk, dir.member(), "downgraded-from");
+        this.file = new MarkFile(disk, dir.member(), "downgraded-from");
         this.log = log;
     }
 
     /**
-     * Returns the recorded cluster version, to which the member should return. If it is neither
-     * {@code stored} nor the next minor version above, this deletes the record and returns null:
-     * one downgrade only goes down by one minor version.
+     * Returns the recorded cluster version, to which the member should return. A downgrade goes
+     * down by only one minor version, so the record must be {@code dataVersion} or the next minor
+     * version. Otherwise, this deletes the record and returns null.
      *
-     * @param stored the version of the member's data; null deletes the record
+     * @param dataVersion the version of the member's data; null deletes the record
      */
-    public @Nullable String restore(@Nullable CompatVersion stored) throws StartException {
+    public @Nullable String readOrClear(@Nullable CompatVersion dataVersion) throws StartException {
         try {
-            if (stored != null && mark.isSet()) {
-                String former = mark.text();
+            if (dataVersion != null && file.isSet()) {
+                String former = file.text();
                 // The two versions are equal if the database is older than the downgrade, which the
                 // member then applies again from its log.
-                if (former.equals(stored.next().minor()) || former.equals(stored.minor())) {
+                if (former.equals(dataVersion.next().majorMinor())
+                        || former.equals(dataVersion.majorMinor())) {
                     return former + ".0";
                 }
             }
-            mark.clear();
+            file.clear();
             return null;
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
@@ -50,21 +51,21 @@ public final class FormerVersion {
     }
 
     /** Writes the file if a downgrade has begun. Only the apply loop may call this. */
-    public void follow(MemberVersion version) {
-        CompatVersion former = version.beforeDowngrade();
-        if (former == null || former == seen) {
+    public void recordIfDowngrading(MemberVersion version) {
+        CompatVersion former = version.versionIfDowngrading();
+        if (former == null || former == lastRecorded) {
             return;
         }
-        seen = former;
+        lastRecorded = former;
         try {
-            mark.set(former.minor());
+            file.set(former.majorMinor());
         } catch (IOException e) {
             log.warn(
                     "failed to record the version before the downgrade",
                     "error",
                     String.valueOf(e.getMessage()),
                     "remedy",
-                    "to undo the downgrade later, run: plinth ctl upgrade " + former.minor());
+                    "to undo the downgrade later, run: plinth ctl upgrade " + former.majorMinor());
         }
     }
 }

@@ -15,9 +15,11 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that the log and the database belong together and that there is no gap between them. etcd
- * starts in some of the cases that fail here, and then loses writes or never becomes ready. Each
- * error message contains the indexes involved.
+ * Checks at a start that the write-ahead log and the database belong together, and that there is no
+ * gap between them. etcd starts in some of the cases that fail here, and then loses writes or never
+ * becomes ready. Each error message contains the indexes involved.
+ *
+ * <p>It also refuses a data directory that a newer release has used.
  */
 public final class LogChecks {
     private final Backend backend;
@@ -30,8 +32,10 @@ public final class LogChecks {
         this.log = log;
     }
 
-    /** If there is no log, the database must not contain any entries from one. */
-    public void requireNoEntries(Path walDir) throws StartException {
+    /**
+     * Throws if the database has applied any log entries. Call this if {@code walDir} has no log.
+     */
+    public void requireNoAppliedEntries(Path walDir) throws StartException {
         long databaseIndex = backend.consistentIndex();
         if (databaseIndex != 0) {
             throw new StartException(
@@ -52,14 +56,14 @@ public final class LogChecks {
      * @param hadDatabase whether the database existed before this start
      * @param allowsLostLog whether to accept a log that ends too early
      */
-    public void requireReach(OpenedLog found, boolean hadDatabase, boolean allowsLostLog)
-            throws StartException {
+    public void requireLogCoversDatabase(
+            OpenedLog opened, boolean hadDatabase, boolean allowsLostLog) throws StartException {
         long databaseIndex = backend.consistentIndex();
-        if (!hadDatabase && found.snapshotIndex() > 0) {
+        if (!hadDatabase && opened.snapshotIndex() > 0) {
             throw new DamageException(
                     "database file (%s) of the backend is missing".formatted(database));
         }
-        if (databaseIndex < found.snapshotIndex()) {
+        if (databaseIndex < opened.snapshotIndex()) {
             throw DamageException.ofOutdatedDatabase(
                     String.format(
                             Locale.ROOT,
@@ -68,18 +72,18 @@ public final class LogChecks {
                                     + " doesn't exist)",
                             database,
                             databaseIndex,
-                            found.snapshotIndex()));
+                            opened.snapshotIndex()));
         }
-        if (databaseIndex > found.lastIndex()) {
+        if (databaseIndex > opened.lastIndex()) {
             String text =
                     String.format(
                             Locale.ROOT,
                             "the log ends at index %d, in file %s at offset %d, but the database file (%s)"
                                     + " holds entries up to index %d: acknowledged writes are missing from"
                                     + " the log",
-                            found.lastIndex(),
-                            found.endFile(),
-                            found.endOffset(),
+                            opened.lastIndex(),
+                            opened.endFile(),
+                            opened.endOffset(),
                             database,
                             databaseIndex);
             if (!allowsLostLog) {
@@ -87,15 +91,15 @@ public final class LogChecks {
             }
             log.warn(text);
         }
-        if (found.snapshotTerm() > found.state().term()) {
+        if (opened.snapshotTerm() > opened.state().term()) {
             throw new DamageException(
                     String.format(
                             Locale.ROOT,
                             "the log's snapshot record at index %d is of term %d, above the last state's"
                                     + " term %d",
-                            found.snapshotIndex(),
-                            found.snapshotTerm(),
-                            found.state().term()));
+                            opened.snapshotIndex(),
+                            opened.snapshotTerm(),
+                            opened.state().term()));
         }
     }
 
@@ -104,15 +108,15 @@ public final class LogChecks {
      * There are two exceptions: a new database knows no members yet, and a new member may not yet
      * have applied the entry that adds it.
      */
-    public void requireOwner(WalFiles files, OpenedLog found, ClusterView members)
+    public void requireKnownLogOwner(WalFiles files, OpenedLog opened, ClusterView members)
             throws StartException {
-        WalMetadata metadata = found.metadata();
+        WalMetadata metadata = opened.metadata();
         long id = metadata.memberId();
         if (!members.members().isEmpty()
                 && !members.members().containsKey(id)
-                && !members.removed().contains(id)
-                && !files.membersUpTo(backend.consistentIndex(), found)
-                        .precede(id, members.members().keySet())) {
+                && !members.removedIds().contains(id)
+                && !files.membersUpTo(backend.consistentIndex(), opened)
+                        .isDatabaseFromBeforeJoin(id, members.members().keySet())) {
             throw new StartException(
                     ("the log belongs to member %s of cluster %s, whom the database file (%s) does"
                                     + " not know")
@@ -124,14 +128,15 @@ public final class LogChecks {
     }
 
     /** If a newer release has used the directory, this one must not start. */
-    public void requireVersion(ClusterView members, CompatVersion compat) throws StartException {
+    public void requireSupportedVersion(ClusterView members, CompatVersion compat)
+            throws StartException {
         String cluster = members.version();
         if (cluster != null
                 && Versions.compare(withZeroPatch(cluster), compat.clusterVersion()) > 0) {
             throw new StartException(
                     ("invalid downgrade; server version is lower than determined cluster version"
                                     + " (server %s by --compat-version, cluster %s)")
-                            .formatted(compat.minor(), cluster));
+                            .formatted(compat.majorMinor(), cluster));
         }
         String storage = storageVersion();
         if (storage != null
@@ -139,7 +144,7 @@ public final class LogChecks {
             throw new StartException(
                     ("version \"%s\" is not supported: the database file (%s) is of storage version"
                                     + " %s, --compat-version is %s")
-                            .formatted(storage, database, storage, compat.minor()));
+                            .formatted(storage, database, storage, compat.majorMinor()));
         }
     }
 

@@ -11,12 +11,13 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The IDs of all members that a log names up to some index, whether they have left since or not.
- * {@link LogChecks} uses them to tell whether a database belongs to that log.
+ * The IDs of all members that a write-ahead log mentions up to some index, including those that
+ * have left since. {@link LogChecks} uses them to tell whether a database belongs to that log.
  */
 record LoggedMembers(Set<Long> ids) {
     /**
-     * Collects the members of {@code start}, and those that the entries up to {@code index} change.
+     * Collects the members of {@code start}, and those in the membership changes up to {@code
+     * index}.
      *
      * @param start the snapshot after which the entries begin
      */
@@ -42,7 +43,7 @@ record LoggedMembers(Set<Long> ids) {
      * time before the log's owner was added to the cluster. That happens because a new member
      * replays the log from its beginning, and can be stopped before it reaches its own addition.
      */
-    boolean precede(long owner, Set<Long> inDatabase) {
+    boolean isDatabaseFromBeforeJoin(long owner, Set<Long> inDatabase) {
         return !ids.contains(owner) && ids.containsAll(inDatabase);
     }
 }

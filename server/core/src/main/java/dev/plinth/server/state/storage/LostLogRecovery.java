@@ -13,7 +13,7 @@ import java.util.Locale;
 /**
  * Lets a member continue if its log ends before the last entry in its database ({@code
  * --allow-lost-log}). The database only contains committed entries. So the log restarts after them,
- * with a snapshot mark at the database's index, like after a leader's snapshot.
+ * with a snapshot record at the database's index, like after a leader's snapshot.
  *
  * <p>This is only for a cluster with a single member, or for a member that is about to remove all
  * others. In a larger cluster, the other members rely on entries and votes that this member has
@@ -21,10 +21,10 @@ import java.util.Locale;
  * heartbeat might also name an entry that this member no longer has.
  */
 public final class LostLogRecovery {
-    private final Log log;
+    private final Log logger;
 
-    public LostLogRecovery(Log log) {
-        this.log = log;
+    public LostLogRecovery(Log logger) {
+        this.logger = logger;
     }
 
     /**
@@ -32,17 +32,17 @@ public final class LostLogRecovery {
      * entry. Later starts then do not need the flag.
      *
      * @param members the members in the database
-     * @param becomesAlone whether this start removes all other members
+     * @param removesOtherMembers whether this start removes all other members
      * @return the changed log
      */
-    public OpenedLog beginBehind(
-            Backend backend, OpenedLog found, ClusterView members, boolean becomesAlone)
+    public OpenedLog restartLogAfterDatabase(
+            Backend backend, OpenedLog opened, ClusterView members, boolean removesOtherMembers)
             throws StartException {
         long index = backend.consistentIndex();
-        if (index <= found.lastIndex()) {
-            return found;
+        if (index <= opened.lastIndex()) {
+            return opened;
         }
-        if (members.members().size() > 1 && !becomesAlone) {
+        if (members.members().size() > 1 && !removesOtherMembers) {
             throw new DamageException(
                     String.format(
                             Locale.ROOT,
@@ -50,48 +50,48 @@ public final class LostLogRecovery {
                                     + " --allow-lost-log is for a cluster's only member. Remove this"
                                     + " member, add it again and start it on an empty directory; or, if"
                                     + " the others are lost, start it with --force-new-cluster",
-                            found.lastIndex(),
+                            opened.lastIndex(),
                             index));
         }
-        HardState before = found.state();
+        HardState before = opened.state();
         // Old releases of etcd do not store the term in the database.
         long term = backend.consistentTerm() > 0 ? backend.consistentTerm() : before.term();
-        HardState state = new HardState(Math.max(term, before.term()), voteIn(found, term), index);
+        HardState state = new HardState(Math.max(term, before.term()), voteIn(opened, term), index);
         try {
-            found.log().saveSnapshot(new SnapshotMetadata(members.confState(), index, term));
-            found.log().saveState(state);
-            found.log().sync();
+            opened.log().saveSnapshot(new SnapshotMetadata(members.confState(), index, term));
+            opened.log().saveState(state);
+            opened.log().sync();
         } catch (IOException e) {
             throw new StartException(
                     "cannot begin the log behind the database: " + e.getMessage(), e);
         }
-        log.warn(
+        logger.warn(
                 "the log restarts after the last entry in the database",
                 "snapshot-index",
                 index,
                 "snapshot-term",
                 term,
                 "log-ended-at",
-                found.lastIndex());
+                opened.lastIndex());
         return new OpenedLog(
-                found.log(),
-                found.metadata(),
+                opened.log(),
+                opened.metadata(),
                 index,
                 term,
                 state,
                 List.of(),
-                found.endFile(),
-                found.endOffset());
+                opened.endFile(),
+                opened.endOffset());
     }
 
     /**
      * Returns for whom the member has voted in the term. If the log has lost that, returns the
      * member itself, so that it votes for no one else in that term.
      */
-    private static long voteIn(OpenedLog found, long term) {
-        HardState before = found.state();
+    private static long voteIn(OpenedLog opened, long term) {
+        HardState before = opened.state();
         return before.term() >= term && before.vote() != 0
                 ? before.vote()
-                : found.metadata().memberId();
+                : opened.metadata().memberId();
     }
 }

@@ -65,11 +65,11 @@ public final class MarkFile {
     }
 
     /**
-     * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. It is named
-     * {@code proxy}, so they mistake it for the directory of a v2 proxy, and they refuse to start
-     * if that exists beside {@code member}.
+     * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. These
+     * programs refuse to start if a v2 proxy's directory exists beside {@code member}, so the mark
+     * has that directory's name, {@code proxy}.
      */
-    public static MarkFile ofOlderPrograms(Disk disk, DataDir dir) {
+    public static MarkFile blockingOlderPrograms(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.root(), DataDir.PROXY);
     }
 
@@ -89,8 +89,8 @@ public final class MarkFile {
     }
 
     /**
-     * Creates the file. Durable on return. Replaces an existing file, because after a failed sync,
-     * it may only exist in the page cache.
+     * Creates the file. Durable on return. An existing file is written again, because an earlier
+     * sync may have failed and left it only in the page cache.
      */
     public void set(String reason) throws IOException {
         Path temporary = path.resolveSibling(path.getFileName() + ".tmp");

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The content of an opened log.
+ * A write-ahead log that has just been opened, and what was read from it.
  *
  * @param log the log, open for appending
  * @param snapshotIndex index of the last valid snapshot record; 0 if there is only the empty

@@ -21,11 +21,12 @@ public final class PageDamage {
 
     private final @Nullable MarkFile mark;
     private final Log log;
-    private final Set<Long> logged = new HashSet<>();
+    private final Set<Long> loggedPages = new HashSet<>();
     private @Nullable String unreportedDamage;
 
     /**
-     * @param mark makes the next start repair the files; null if the member does not repair itself
+     * @param mark the marker file that makes the next start repair the files; null if the member
+     *     does not repair itself
      */
     public PageDamage(@Nullable MarkFile mark, Log log) {
         this.mark = mark;
@@ -36,8 +37,8 @@ public final class PageDamage {
      * Records a damaged page. The keys on the page appear only in the log and not in the error,
      * because the client that has read the page may have no permission for some of them.
      */
-    synchronized void found(DamagedPage page) {
-        if (logged.size() == LOGGED_PAGES_MAX || !logged.add(page.error().page())) {
+    synchronized void record(DamagedPage page) {
+        if (loggedPages.size() == LOGGED_PAGES_MAX || !loggedPages.add(page.error().page())) {
             return;
         }
         String text = String.valueOf(page.error().getMessage());
@@ -50,9 +51,9 @@ public final class PageDamage {
                 DamagedKeys.of(page),
                 "remedy",
                 "see \"Damaged files\" in docs/operate/troubleshooting.md");
-        if (mark != null && logged.size() == 1) {
-            // The mark is written at once: if the reader is one of the member's loops, the process
-            // is about to end.
+        if (mark != null && loggedPages.size() == 1) {
+            // Write the marker file at once. If one of the member's loops has read the page, the
+            // process is about to end.
             try {
                 mark.set(text);
             } catch (IOException e) {
@@ -62,18 +63,18 @@ public final class PageDamage {
     }
 
     /** Number of damaged pages that readers have met in the current file. */
-    public synchronized int pages() {
-        return logged.size();
+    public synchronized int pageCount() {
+        return loggedPages.size();
     }
 
     /** Call this when another file takes the database's place, or all pages are found intact. */
     public synchronized void forget() {
-        logged.clear();
+        loggedPages.clear();
         unreportedDamage = null;
     }
 
     /** Describes damage that was found since the last call; null if there is none. */
-    public synchronized @Nullable String takeNews() {
+    public synchronized @Nullable String takeUnreportedDamage() {
         String taken = unreportedDamage;
         unreportedDamage = null;
         return taken;

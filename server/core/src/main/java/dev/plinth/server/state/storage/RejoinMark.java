@@ -5,9 +5,10 @@ import java.io.IOException;
 
 /**
  * A file that marks a repair in progress, in which a damaged member leaves the cluster and joins it
- * again. It exists from the moment when the cluster has agreed to let this member rejoin with a new
- * id until the repair has ended. After a crash, the next start continues the repair. The file's
- * name says whether the member was a voter before, and should become one again. Not thread-safe.
+ * again. The file is created once the cluster has agreed to let this member rejoin with a new id,
+ * and is deleted when the repair ends. After a crash, the next start continues the repair. The
+ * file's name says whether the member was a voter before, and should become one again. Not
+ * thread-safe.
  */
 public final class RejoinMark {
     private final MarkFile voter;
@@ -21,11 +22,11 @@ public final class RejoinMark {
 
     /** Whether a repair has begun and not ended. */
     public boolean isSet() throws IOException {
-        return wantsVote() || learner.isSet();
+        return wasVoter() || learner.isSet();
     }
 
     /** Whether the member was a voter before. */
-    public boolean wantsVote() throws IOException {
+    public boolean wasVoter() throws IOException {
         return voter.isSet();
     }
 

@@ -46,62 +46,61 @@ public final class RestoredDatabase {
     /**
      * Replaces the members, and the index and term of the last applied entry.
      *
-     * @param appliedIndex the last entry of the new log, which {@link RestoredMember} writes
+     * @param appliedIndex the last entry of the new log, which {@link InitialLogFiles} writes
      */
     public static void setMembers(
-            WriteTransaction change, ClusterView founders, long appliedIndex) {
-        setMembers(change, founders, appliedIndex, RestoredMember.TERM);
+            WriteTransaction txn, ClusterView initialMembers, long appliedIndex) {
+        setMembers(txn, initialMembers, appliedIndex, InitialLogFiles.TERM);
     }
 
     /**
      * Replaces the members and the last applied entry, for a log whose first term is not {@link
-     * RestoredMember#TERM}.
+     * InitialLogFiles#TERM}.
      */
     public static void setMembers(
-            WriteTransaction change, ClusterView founders, long appliedIndex, long term) {
-        recreateEmpty(change, SchemaBucket.MEMBERS_REMOVED);
-        Bucket members = recreateEmpty(change, SchemaBucket.MEMBERS);
-        for (ClusterMember member : founders.list()) {
+            WriteTransaction txn, ClusterView initialMembers, long appliedIndex, long term) {
+        recreateEmpty(txn, SchemaBucket.MEMBERS_REMOVED);
+        Bucket members = recreateEmpty(txn, SchemaBucket.MEMBERS);
+        for (ClusterMember member : initialMembers.list()) {
             members.put(
                     MemberIds.text(member.id()).getBytes(StandardCharsets.US_ASCII),
                     MemberJson.write(member).getBytes(StandardCharsets.UTF_8));
         }
-        Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
+        Bucket meta = txn.createBucketIfMissing(SchemaBucket.META.nameBytes());
         meta.put(MetaKeys.consistentIndex(), bigEndian(appliedIndex));
         meta.put(MetaKeys.term(), bigEndian(term));
         meta.put(
                 MetaKeys.confState(),
-                ConfStateJson.write(founders.confState()).getBytes(StandardCharsets.UTF_8));
+                ConfStateJson.write(initialMembers.confState()).getBytes(StandardCharsets.UTF_8));
     }
 
     /**
      * Keeps only the keys, leases, users and roles, and sets the cluster version. The bytes of the
      * dropped data stay in the file's free pages.
      */
-    public static void keepOnlyContent(WriteTransaction change, String clusterVersion) {
+    public static void keepOnlyContent(WriteTransaction txn, String clusterVersion) {
         List<byte[]> names = new ArrayList<>();
-        Cursor buckets = change.root().cursor();
+        Cursor buckets = txn.root().cursor();
         for (boolean has = buckets.first(); has; has = buckets.next()) {
             names.add(buckets.keyBytes());
         }
         for (byte[] name : names) {
             if (CONTENT.stream().noneMatch(kept -> Arrays.equals(kept.nameBytes(), name))) {
-                change.deleteBucket(name);
+                txn.deleteBucket(name);
             }
         }
         for (SchemaBucket bucket : SchemaBucket.values()) {
-            change.createBucketIfMissing(bucket.nameBytes());
+            txn.createBucketIfMissing(bucket.nameBytes());
         }
-        change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes())
+        txn.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes())
                 .put(CLUSTER_VERSION, clusterVersion.getBytes(StandardCharsets.US_ASCII));
         // The member derives the storage version from the cluster version.
-        change.createBucketIfMissing(SchemaBucket.META.nameBytes())
-                .delete(MetaKeys.storageVersion());
+        txn.createBucketIfMissing(SchemaBucket.META.nameBytes()).delete(MetaKeys.storageVersion());
     }
 
     /** The version of the cluster that has written the database; null if it has none. */
-    public static @Nullable String clusterVersion(WriteTransaction change) {
-        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
+    public static @Nullable String clusterVersion(WriteTransaction txn) {
+        Bucket cluster = txn.root().bucket(SchemaBucket.CLUSTER.nameBytes());
         MemorySegment version = cluster == null ? null : cluster.get(CLUSTER_VERSION);
         return version == null
                 ? null
@@ -109,35 +108,38 @@ public final class RestoredDatabase {
     }
 
     /**
-     * Forgets the cluster's version if the member is to run as an older release. With the higher
-     * version, the member would refuse to start. Without one, it determines the version anew. The
-     * other rows of the bucket {@code cluster} stay, because the list of keyspaces among them
-     * decides who may access the store.
+     * Deletes the stored cluster version if it is newer than {@code compat}, the etcd version that
+     * the member emulates. The member would refuse to start with the newer version. Without one, it
+     * determines the version anew. The other rows of the bucket {@code cluster} stay, because they
+     * include the catalog of keyspaces, which decides who may access the store.
      */
-    public static void lowerVersion(WriteTransaction change, CompatVersion compat) {
-        String version = clusterVersion(change);
+    public static void clearVersionIfNewer(WriteTransaction txn, CompatVersion compat) {
+        String version = clusterVersion(txn);
         if (version != null && Versions.compare(version, compat.clusterVersion()) > 0) {
-            Bucket cluster = change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
+            Bucket cluster = txn.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
             cluster.delete(CLUSTER_VERSION);
             cluster.delete(DOWNGRADE);
-            change.createBucketIfMissing(SchemaBucket.META.nameBytes())
+            txn.createBucketIfMissing(SchemaBucket.META.nameBytes())
                     .delete(MetaKeys.storageVersion());
         }
     }
 
-    /** Removes a pause of the autopilot, which was meant for work on the old cluster. */
-    public static void endPause(WriteTransaction change) {
-        Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
+    /**
+     * Lets the autopilot (the automatic maintenance) run again. An operator's pause was meant only
+     * for the old cluster.
+     */
+    public static void endAutopilotPause(WriteTransaction txn) {
+        Bucket cluster = txn.root().bucket(SchemaBucket.CLUSTER.nameBytes());
         if (cluster != null) {
             cluster.delete(AlarmStore.pauseKey());
         }
     }
 
-    private static Bucket recreateEmpty(WriteTransaction change, SchemaBucket bucket) {
-        if (change.root().bucket(bucket.nameBytes()) != null) {
-            change.deleteBucket(bucket.nameBytes());
+    private static Bucket recreateEmpty(WriteTransaction txn, SchemaBucket bucket) {
+        if (txn.root().bucket(bucket.nameBytes()) != null) {
+            txn.deleteBucket(bucket.nameBytes());
         }
-        return change.createBucket(bucket.nameBytes());
+        return txn.createBucket(bucket.nameBytes());
     }
 
     private static byte[] bigEndian(long value) {

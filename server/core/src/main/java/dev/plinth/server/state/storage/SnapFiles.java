@@ -24,7 +24,8 @@ import java.nio.file.Path;
 import java.util.zip.CRC32C;
 
 /**
- * Writes {@code .snap} files, from which etcd 3.6 and older start.
+ * Writes {@code .snap} files, from which etcd 3.6 and older start. It also renames damaged ones, so
+ * that etcd ignores them.
  *
  * <pre>
  *  TERM-INDEX.snap   (both 16 hex digits)
@@ -34,14 +35,14 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * <p>Unlike etcd, it writes to a temporary file and renames it. So a file with its final name is
- * always complete. Each snapshot has a unique temporary name, which etcd ignores and the next start
- * deletes.
+ * always complete. Each temporary file has a unique name. etcd ignores such files, and the next
+ * start deletes them.
  */
 public final class SnapFiles implements LogTruncator.SnapshotFiles {
     private static final String SUFFIX = ".snap";
     private static final int CRC_TAG = 0x08;
     private static final int DATA_TAG = 0x12;
-    private static final int VARINT_MAX = 10;
+    private static final int VARINT_BYTES_MAX = 10;
 
     private final Disk disk;
     private final Path folder;
@@ -78,7 +79,7 @@ public final class SnapFiles implements LogTruncator.SnapshotFiles {
         long start = clock.monotonicNanos();
         byte[] data = snapshot.toBytes(form);
         marshallingSeconds.observeNanos(clock.monotonicNanos() - start);
-        byte[] head = new byte[2 + 2 * VARINT_MAX];
+        byte[] head = new byte[2 + 2 * VARINT_BYTES_MAX];
         CRC32C crc = new CRC32C();
         crc.update(data);
         int at = 0;
@@ -132,11 +133,11 @@ public final class SnapFiles implements LogTruncator.SnapshotFiles {
             String finding;
             try {
                 SnapshotFile file = SnapshotDirectory.read(disk, path);
-                String content = name(file.term(), file.index()) + SUFFIX;
-                if (name.equals(content)) {
+                String expectedName = name(file.term(), file.index()) + SUFFIX;
+                if (name.equals(expectedName)) {
                     continue;
                 }
-                finding = "it holds the content of " + content;
+                finding = "it holds the content of " + expectedName;
             } catch (SnapshotFileException e) {
                 finding = e.getMessage();
             }

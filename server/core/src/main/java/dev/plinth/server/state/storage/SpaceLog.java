@@ -12,15 +12,15 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Logs compactions and defragmentations with the sizes of the database, with the same messages as
- * etcd, because operators read the durations and the freed space from these lines.
+ * Logs compactions and defragmentations, together with the sizes of the database. The messages are
+ * the same as etcd's, because operators read the durations and the freed space from these lines.
  */
 public final class SpaceLog implements Compactor.Observer {
     private final Supplier<Backend> backend;
     private final LongSupplier deletedEntries;
     private final Clock clock;
     private final Log log;
-    private long begunNanos;
+    private long compactionStartNanos;
     private long deletedBefore;
 
     public SpaceLog(Supplier<Backend> backend, LongSupplier deletedEntries, Clock clock, Log log) {
@@ -32,7 +32,7 @@ public final class SpaceLog implements Compactor.Observer {
 
     @Override
     public void begun(long revision) {
-        begunNanos = clock.monotonicNanos();
+        compactionStartNanos = clock.monotonicNanos();
         deletedBefore = deletedEntries.getAsLong();
         log.info("compact tree index", "revision", revision);
     }
@@ -44,7 +44,9 @@ public final class SpaceLog implements Compactor.Observer {
                 Sizes.of(backend.get())
                         .logFields(
                                 "compact-revision", hash.revision(),
-                                "took", GoDuration.format(clock.monotonicNanos() - begunNanos),
+                                "took",
+                                        GoDuration.format(
+                                                clock.monotonicNanos() - compactionStartNanos),
                                 "number-of-keys-compacted",
                                         deletedEntries.getAsLong() - deletedBefore,
                                 "hash", hash.hash()));
@@ -82,15 +84,18 @@ public final class SpaceLog implements Compactor.Observer {
         }
     }
 
-    /** Logs the start of a defragmentation. Returns the sizes to pass to {@link #defragmented}. */
-    public static Sizes defragmenting(Backend backend, Log log) {
+    /**
+     * Logs the start of a defragmentation. Returns the sizes to pass to {@link
+     * #logDefragmentationEnd}.
+     */
+    public static Sizes logDefragmentationStart(Backend backend, Log log) {
         Sizes before = Sizes.of(backend);
         log.info("defragmenting", before.logFields());
         return before;
     }
 
     /** Logs the end of a defragmentation that has taken {@code nanos}. */
-    public static void defragmented(Backend backend, Sizes before, long nanos, Log log) {
+    public static void logDefragmentationEnd(Backend backend, Sizes before, long nanos, Log log) {
         Sizes now = Sizes.of(backend);
         log.info(
                 "finished defragmenting directory",

@@ -23,7 +23,7 @@ public final class StateReplacement implements SnapshotInstaller {
     private static final int CLOSE_ATTEMPTS_MAX = 60;
 
     /** Everything that must read the new database. */
-    public record Readers(
+    public record Dependents(
             Lessor lessor,
             KeyValueStore store,
             AlarmStore alarms,
@@ -33,25 +33,25 @@ public final class StateReplacement implements SnapshotInstaller {
 
     private final BackendSlot slot;
     private final BackendOpener opener;
-    private final ReceivedSnapshots received;
-    private final Path database;
-    private final Readers readers;
+    private final ReceivedSnapshots receivedSnapshots;
+    private final Path databasePath;
+    private final Dependents dependents;
     private final Executor background;
     private final Log log;
 
     public StateReplacement(
             BackendSlot slot,
             BackendOpener opener,
-            ReceivedSnapshots received,
-            Path database,
-            Readers readers,
+            ReceivedSnapshots receivedSnapshots,
+            Path databasePath,
+            Dependents dependents,
             Executor background,
             Log log) {
         this.slot = slot;
         this.opener = opener;
-        this.received = received;
-        this.database = database;
-        this.readers = readers;
+        this.receivedSnapshots = receivedSnapshots;
+        this.databasePath = databasePath;
+        this.dependents = dependents;
         this.background = background;
         this.log = log;
     }
@@ -68,24 +68,24 @@ public final class StateReplacement implements SnapshotInstaller {
                 "incoming-leader-snapshot-term",
                 snapshot.metadata().term());
         // Pending compactions refer to the old database.
-        readers.store().compactor().clear();
+        dependents.store().compactor().clear();
         // The old database's last checkpoints no longer say which log entries the member needs.
         old.onCheckpoint(_ -> {});
         try {
-            received.adopt(snapshot.index(), database);
+            receivedSnapshots.install(snapshot.index(), databasePath);
         } catch (IOException e) {
             throw new UncheckedIOException(
                     "cannot take over the database of the leader's snapshot: " + e.getMessage(), e);
         }
-        Backend fresh = opener.open(database);
+        Backend fresh = opener.open(databasePath);
         slot.replace(fresh);
-        readers.lessor().recover(fresh);
-        readers.store().restore(fresh);
-        readers.alarms().recover(fresh);
-        readers.auth().recover(fresh);
-        readers.membership().load(fresh);
-        readers.storageVersion().reload();
-        background.execute(() -> close(old));
+        dependents.lessor().recover(fresh);
+        dependents.store().restore(fresh);
+        dependents.alarms().recover(fresh);
+        dependents.auth().recover(fresh);
+        dependents.membership().load(fresh);
+        dependents.storageVersion().reload();
+        background.execute(() -> closeWhenUnused(old));
         log.info(
                 "applied snapshot",
                 "current-applied-index",
@@ -95,7 +95,7 @@ public final class StateReplacement implements SnapshotInstaller {
                 "incoming-leader-snapshot-term",
                 snapshot.metadata().term(),
                 "current-rev",
-                readers.store().currentRevision());
+                dependents.store().currentRevision());
         return fresh;
     }
 
@@ -103,15 +103,15 @@ public final class StateReplacement implements SnapshotInstaller {
      * Closes the old file once no response reads from it. The new file has taken its name, but its
      * disk space is only freed when it is closed.
      */
-    private void close(Backend old) {
+    private void closeWhenUnused(Backend old) {
         for (int attempt = 0; attempt < CLOSE_ATTEMPTS_MAX; attempt++) {
             try {
                 // Waits for the responses that still read the old state.
-                readers.store().awaitReplaced();
+                dependents.store().awaitReplaced();
                 slot.closeReplaced(old);
                 // The second call frees the memory of the old key index, which other reads could
                 // use until now.
-                readers.store().awaitReplaced();
+                dependents.store().awaitReplaced();
                 return;
             } catch (InterruptedException e) {
                 // The store is stopping, and the slot closes the file.

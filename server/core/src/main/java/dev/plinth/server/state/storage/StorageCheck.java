@@ -58,7 +58,7 @@ public final class StorageCheck {
         }
     }
 
-    private void check(String folder, Path path, boolean isStrict) throws StartException {
+    private void check(String folderLabel, Path path, boolean isStrict) throws StartException {
         StorageReport report;
         try {
             report = new StorageInspector(system).inspect(path.toAbsolutePath());
@@ -71,15 +71,15 @@ public final class StorageCheck {
                     e.getMessage());
             return;
         }
-        log.info("storage", "folder", folder, "found", report.summary());
-        levels.with(folder).set(report.worst().map(StorageCheck::number).orElse(0L));
+        log.info("storage", "folder", folderLabel, "found", report.summary());
+        levels.with(folderLabel).set(report.worst().map(StorageCheck::gaugeValue).orElse(0L));
         for (Finding finding : report.findings()) {
-            warnings.with(folder, finding.check(), finding.level().word()).set(1);
+            warnings.with(folderLabel, finding.check(), finding.level().word()).set(1);
             if (finding.level() != Level.INFO) {
                 log.warn(
                         "storage: " + finding.fact(),
                         "folder",
-                        folder,
+                        folderLabel,
                         "check",
                         finding.check(),
                         "severity",
@@ -97,7 +97,7 @@ public final class StorageCheck {
         }
     }
 
-    private static long number(Level level) {
+    private static long gaugeValue(Level level) {
         return switch (level) {
             case INFO -> 1;
             case WARNING -> 2;

@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
  * Version 3.5 does not have this field, so it is removed for a cluster of that version. The schema
  * itself is the same.
  *
- * <p>The apply loop calls {@link #follow}; any thread may call {@link #current}.
+ * <p>The apply loop calls {@link #updateIfChanged}; any thread may call {@link #current}.
  */
 public final class StorageVersionMonitor {
     /**
-     * The placeholder that is the cluster version until the members have agreed on their lowest
-     * common one.
+     * The cluster version has this value until the members have agreed on their lowest common
+     * version.
      */
     private static final String UNDECIDED = "3.0.0";
 
@@ -38,7 +38,7 @@ public final class StorageVersionMonitor {
         this.membership = membership;
         this.compat = compat;
         this.log = log;
-        this.current = stored();
+        this.current = readStoredVersion();
     }
 
     /** The version stored in the database; null if there is none. */
@@ -47,23 +47,25 @@ public final class StorageVersionMonitor {
     }
 
     /** Updates the stored version if the cluster version has changed. */
-    public void follow() {
-        String cluster = membership.view().version();
-        if (cluster == null || cluster.equals(UNDECIDED) || cluster.equals(seenClusterVersion)) {
+    public void updateIfChanged() {
+        String clusterVersion = membership.view().version();
+        if (clusterVersion == null
+                || clusterVersion.equals(UNDECIDED)
+                || clusterVersion.equals(seenClusterVersion)) {
             return;
         }
-        seenClusterVersion = cluster;
+        seenClusterVersion = clusterVersion;
         boolean needsField =
-                CompatVersion.ofCluster(cluster) != CompatVersion.V3_5
+                CompatVersion.ofCluster(clusterVersion) != CompatVersion.V3_5
                         && compat != CompatVersion.V3_5;
-        StorageVersion wanted = needsField ? parse(cluster) : StorageVersion.V3_5;
+        StorageVersion wanted = needsField ? parse(clusterVersion) : StorageVersion.V3_5;
         if (wanted.equals(current)) {
             return;
         }
         log.info(
                 "cluster version differs from storage version.",
                 "cluster-version",
-                cluster,
+                clusterVersion,
                 "storage-version",
                 String.valueOf(current));
         Backend database = backend.get();
@@ -88,10 +90,10 @@ public final class StorageVersionMonitor {
     /** Reads the version again, after a leader's snapshot. Only the apply loop may call this. */
     void reload() {
         seenClusterVersion = null;
-        current = stored();
+        current = readStoredVersion();
     }
 
-    private @Nullable StorageVersion stored() {
+    private @Nullable StorageVersion readStoredVersion() {
         byte[] value = backend.get().get(SchemaBucket.META, MetaKeys.storageVersion());
         if (value != null && value.length > 0) {
             return parse(new String(value, StandardCharsets.US_ASCII));

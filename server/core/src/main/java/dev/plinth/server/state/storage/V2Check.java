@@ -3,7 +3,7 @@ package dev.plinth.server.state.storage;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.snap.SnapshotDirectory;
 import dev.plinth.walio.snap.SnapshotFile;
@@ -19,14 +19,14 @@ import java.util.Comparator;
 public final class V2Check {
     private V2Check() {}
 
-    /** Refuses the start if the member would destroy such data. */
-    public static void run(V2Data v2, Disk disk, Path snapshots, OpenedLog found)
+    /** Refuses the start if the member would destroy V2 data. */
+    public static void run(V2DataGuard v2Guard, Disk disk, Path snapDir, OpenedLog opened)
             throws StartException {
         try {
-            checkLastSnapshot(v2, disk, snapshots, found.snapshotIndex());
-            for (Entry entry : found.entries()) {
+            checkLastSnapshot(v2Guard, disk, snapDir, opened.snapshotIndex());
+            for (Entry entry : opened.entries()) {
                 if (entry.type() == EntryType.NORMAL && entry.dataLength() > 0) {
-                    v2.checkEntry(
+                    v2Guard.checkEntry(
                             entry.index(),
                             entry.dataArray(),
                             entry.dataOffset(),
@@ -35,7 +35,7 @@ public final class V2Check {
             }
         } catch (IOException e) {
             throw new StartException(
-                    "cannot read the snapshots in " + snapshots + ": " + e.getMessage(), e);
+                    "cannot read the snapshots in " + snapDir + ": " + e.getMessage(), e);
         } catch (IllegalStateException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
@@ -45,13 +45,13 @@ public final class V2Check {
      * Checks the newest snapshot file whose index is at most {@code markedIndex}, the index of the
      * last snapshot that the log has recorded.
      */
-    private static void checkLastSnapshot(V2Data v2, Disk disk, Path folder, long markedIndex)
-            throws IOException {
+    private static void checkLastSnapshot(
+            V2DataGuard v2Guard, Disk disk, Path folder, long markedIndex) throws IOException {
         for (String name : disk.list(folder).stream().sorted(Comparator.reverseOrder()).toList()) {
             if (name.endsWith(".snap")) {
                 SnapshotFile file = SnapshotDirectory.read(disk, folder.resolve(name));
                 if (file.index() <= markedIndex) {
-                    v2.checkSnapshot(file.data(), "snapshot " + folder.resolve(name));
+                    v2Guard.checkSnapshot(file.data(), "snapshot " + folder.resolve(name));
                     return;
                 }
             }

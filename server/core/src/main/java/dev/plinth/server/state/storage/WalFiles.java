@@ -60,7 +60,7 @@ public final class WalFiles {
     }
 
     /** The encoding of raft's messages that this etcd version uses. */
-    public static WireForm form(CompatVersion compat) {
+    public static WireForm wireForm(CompatVersion compat) {
         return compat == CompatVersion.V3_7 ? WireForm.V3_7 : WireForm.V3_5;
     }
 
@@ -78,16 +78,16 @@ public final class WalFiles {
         return create(metadata, WriteAheadLog::createAtFirstCommit);
     }
 
-    private interface Creation {
+    private interface WalFactory {
         WriteAheadLog create(
                 Disk disk, Clock clock, Path directory, byte[] metadata, WalOptions options)
                 throws IOException;
     }
 
-    private OpenedLog create(WalMetadata metadata, Creation creation) throws StartException {
+    private OpenedLog create(WalMetadata metadata, WalFactory factory) throws StartException {
         try {
             WriteAheadLog wal =
-                    creation.create(disk, clock, dir.wal(), metadata.encode(), options());
+                    factory.create(disk, clock, dir.wal(), metadata.encode(), options());
             logWritePath(wal);
             return new OpenedLog(
                     new WalEntryLog(wal, form),
@@ -104,25 +104,25 @@ public final class WalFiles {
     }
 
     /**
-     * Returns the index of the last snapshot mark, at which a start would begin; 0 for the
-     * beginning of the log. This also syncs the mark, so that a power loss cannot change the
-     * result, and the caller may install that snapshot.
+     * Syncs the last snapshot mark and returns its index, or 0 if a start reads the log from its
+     * beginning. After the sync, a power loss cannot change the result, so the caller may install
+     * that snapshot.
      */
-    public long beginning() throws StartException {
+    public long syncLastSnapshotMark() throws StartException {
         SnapshotMark mark = lastMark();
         try {
             SnapshotMarks.makeDurable(disk, dir.wal(), mark);
         } catch (IOException e) {
-            throw DamageException.of("failed to open WAL: " + e.getMessage(), e);
+            throw DamageException.forFailedStart("failed to open WAL: " + e.getMessage(), e);
         }
         return mark.index();
     }
 
-    LoggedMembers membersUpTo(long index, OpenedLog found) throws StartException {
+    LoggedMembers membersUpTo(long index, OpenedLog opened) throws StartException {
         try {
-            return LoggedMembers.upTo(index, lastMark(), found.entries());
+            return LoggedMembers.upTo(index, lastMark(), opened.entries());
         } catch (RaftDecodeException e) {
-            throw DamageException.of(
+            throw DamageException.forFailedStart(
                     "failed to read WAL in " + dir.wal() + ": " + e.getMessage(), e);
         }
     }
@@ -132,56 +132,59 @@ public final class WalFiles {
             List<SnapshotMark> marks = SnapshotMarks.valid(disk, dir.wal());
             return marks.isEmpty() ? SnapshotMark.START : marks.getLast();
         } catch (IOException e) {
-            throw DamageException.of("failed to open WAL: " + e.getMessage(), e);
+            throw DamageException.forFailedStart("failed to open WAL: " + e.getMessage(), e);
         }
     }
 
     /**
-     * Opens the log at its last valid snapshot record. Repairs a torn tail.
+     * Opens the log at its last valid snapshot mark. Repairs a torn tail.
      *
      * @param requiredIndex the last entry in the database, which the log must reach
      */
     public OpenedLog open(long requiredIndex) throws StartException {
-        return open(requiredIndex, /* closed= */ null);
+        return open(requiredIndex, /* closedLog= */ null);
     }
 
     /**
      * Opens the log like {@link #open(long)}, but faster if this process takes over from an old one
      * that has just closed the log.
      *
-     * @param closed the old process's description of the log; null if there is no such process
+     * @param closedLog the old process's description of the log; null if there is no such process
      */
-    public OpenedLog open(long requiredIndex, @Nullable ClosedLog closed) throws StartException {
+    public OpenedLog open(long requiredIndex, @Nullable ClosedLog closedLog) throws StartException {
         try {
             WriteAheadLog wal =
-                    openWal(config.storage().allowsLostLog() ? 0 : requiredIndex, closed);
+                    openWal(config.storage().allowsLostLog() ? 0 : requiredIndex, closedLog);
             SnapshotMark from = wal.replay().snapshot();
             try {
                 logWritePath(wal);
-                repeatMark(wal, from);
-                OpenedLog found = found(wal, from);
+                repeatNewestMarkIfNeeded(wal, from);
+                OpenedLog opened = decodeReplay(wal, from);
                 wal.forgetReplay();
-                return found;
+                return opened;
             } catch (IOException | RaftDecodeException | StartException | RuntimeException e) {
                 closeAfterFailure(wal, e);
                 throw e;
             }
         } catch (IOException e) {
-            throw DamageException.of("failed to open WAL: " + e.getMessage(), e);
+            throw DamageException.forFailedStart("failed to open WAL: " + e.getMessage(), e);
         } catch (RaftDecodeException e) {
-            throw DamageException.of(
+            throw DamageException.forFailedStart(
                     "failed to read WAL in " + dir.wal() + ": " + e.getMessage(), e);
         }
     }
 
-    private WriteAheadLog openWal(long requiredIndex, @Nullable ClosedLog closed)
+    private WriteAheadLog openWal(long requiredIndex, @Nullable ClosedLog closedLog)
             throws IOException {
-        if (closed != null) {
+        if (closedLog != null) {
             var resumed =
-                    WriteAheadLog.resume(disk, clock, dir.wal(), closed, requiredIndex, options());
+                    WriteAheadLog.resume(
+                            disk, clock, dir.wal(), closedLog, requiredIndex, options());
             if (resumed.isPresent()) {
                 log.info(
-                        "resumed the log of the old process", "snapshot-index", closed.markIndex());
+                        "resumed the log of the old process",
+                        "snapshot-index",
+                        closedLog.markIndex());
                 return resumed.get();
             }
         }
@@ -200,9 +203,10 @@ public final class WalFiles {
 
     /**
      * Appends the newest snapshot mark again if the log ends with an older one. etcd begins at the
-     * last mark in a log, and would fail if that is an old one.
+     * last mark in a log, and would fail if that is not the newest.
      */
-    private void repeatMark(WriteAheadLog wal, SnapshotMark newest) throws IOException {
+    private void repeatNewestMarkIfNeeded(WriteAheadLog wal, SnapshotMark newest)
+            throws IOException {
         if (wal.replay().endsWithOlderMark() && newest.confState() != null) {
             log.warn(
                     "the log ends with an old snapshot mark; repeating the newest one",
@@ -223,7 +227,7 @@ public final class WalFiles {
     }
 
     /** Decodes the entries and the hard state that were read while the log was opened. */
-    private OpenedLog found(WriteAheadLog wal, SnapshotMark from)
+    private OpenedLog decodeReplay(WriteAheadLog wal, SnapshotMark from)
             throws RaftDecodeException, StartException {
         Replay replay = wal.replay();
         List<Entry> entries = new ArrayList<>(replay.entries().size());
@@ -248,10 +252,16 @@ public final class WalFiles {
     private WalOptions options() {
         WalOptions options =
                 defaults.withSync(!config.storage().isUnsafeNoSync()).withObserver(observer);
-        String path = config.storage().walWritePath();
-        return path.equals("auto") ? options : options.withWritePath(WritePath.of(path));
+        String writePathName = config.storage().walWritePath();
+        return writePathName.equals("auto")
+                ? options
+                : options.withWritePath(WritePath.of(writePathName));
     }
 
+    /**
+     * Logs the <em>write path</em>: the method of writing, such as direct I/O, that the log has
+     * chosen.
+     */
     private void logWritePath(WriteAheadLog wal) {
         log.info(
                 "selected the write path for the write-ahead log",

@@ -1,7 +1,8 @@
 /**
- * A member's files: the data directory, the log's segments, the database and its replacement by a
- * leader's snapshot, the checks that they belong together, and the creation of files for a member
- * that is restored from a snapshot or started with {@code --force-new-cluster}.
+ * A member's files: the data directory, the log's segments and the database. This package checks
+ * that they belong together, and replaces the database with a leader's snapshot. It also creates
+ * the files for a member that is restored from a snapshot or started with {@code
+ * --force-new-cluster}.
  *
  * <p>{@link dev.plinth.server.state.storage.DataDir} knows the directories, {@link
  * dev.plinth.server.state.storage.WalFiles} opens the log, and {@link

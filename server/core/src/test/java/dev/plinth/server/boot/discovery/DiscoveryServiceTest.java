@@ -152,7 +152,8 @@ final class DiscoveryServiceTest {
     private String join(String user) throws Exception {
         return new DiscoveryService(
                         channel,
-                        new DiscoveryConfig.Login("t", TimeUnit.SECONDS.toNanos(30), user, "p"),
+                        new DiscoveryConfig.CallSettings(
+                                "t", TimeUnit.SECONDS.toNanos(30), user, "p"),
                         _ -> assertThat(pauses.incrementAndGet()).isLessThan(10),
                         QuietLog.create())
                 .join("a", "a=http://a:1");

@@ -21,7 +21,7 @@ class SearchListTest {
                     ''                             | host      | s.t    | s.t
                     """)
     void namesAreCompletedInGosOrder(String settings, String host, String name, String asked) {
-        assertThat(SearchList.parse(settings.replace('/', '\n'), host).complete(name))
+        assertThat(SearchList.parse(settings.replace('/', '\n'), host).candidateNames(name))
                 .containsExactly(asked.split(" "));
     }
 }

@@ -30,7 +30,7 @@ class SrvClusterTest {
         private final Map<String, List<Target>> services = new HashMap<>();
 
         @Override
-        public List<Target> services(String name) throws IOException {
+        public List<Target> srvRecords(String name) throws IOException {
             List<Target> found = services.get(name);
             if (found == null) {
                 throw new IOException("lookup " + name + ": no such host");
@@ -120,12 +120,12 @@ class SrvClusterTest {
                     new DnsNameService(
                             "dns://127.0.0.1:" + socket.getLocalPort(),
                             () -> SearchList.parse("search other.test example.com", ""));
-            assertThat(dns.services("_etcd-server._tcp.example.com"))
+            assertThat(dns.srvRecords("_etcd-server._tcp.example.com"))
                     .containsExactly(new NameService.Target("host.example.com", 2380, 10, 20));
-            assertThat(dns.services("_etcd-server._tcp")).hasSize(1);
-            assertThatThrownBy(() -> dns.services("_etcd-server._tcp."))
+            assertThat(dns.srvRecords("_etcd-server._tcp")).hasSize(1);
+            assertThatThrownBy(() -> dns.srvRecords("_etcd-server._tcp."))
                     .isInstanceOf(IOException.class);
-            assertThatThrownBy(() -> dns.services("_nobody._tcp.example.com"))
+            assertThatThrownBy(() -> dns.srvRecords("_nobody._tcp.example.com"))
                     .hasMessageContaining("lookup _nobody._tcp.example.com: no such host");
         }
         server.join();

@@ -21,7 +21,7 @@ class FlagWarningsTest {
 
     private static String told(FlagValues values) throws Exception {
         CapturedLog log = new CapturedLog();
-        FlagWarnings.tell(ConfigRules.conclude(values), log.log());
+        FlagWarnings.logAll(ConfigRules.buildConfig(values), log.log());
         return log.text();
     }
 
@@ -65,7 +65,7 @@ class FlagWarningsTest {
                         .values();
         assertThat(Environment.apply(Map.of("ETCD_COMPACTION_BATCH_LIMIT", "2"), values))
                 .singleElement()
-                .matches(Environment.Note::isWarning);
+                .matches(Environment.LogLine::isWarning);
         assertThat(values.number("compaction-batch-limit")).isEqualTo(1);
     }
 

@@ -21,7 +21,7 @@ class OldGenerationMonitorTest {
     private int collectionsAfterTurnWith(long usedMib, long aliveMib) {
         used = usedMib * MIB;
         alive = aliveMib * MIB;
-        watch().turn();
+        watch().collectIfNeeded();
         return collections.getAndSet(0);
     }
 
@@ -42,19 +42,19 @@ class OldGenerationMonitorTest {
         OldGenerationMonitor watch = watch();
         alive = 40 * MIB;
         used = 140 * MIB;
-        for (int turn = 0; turn < 3 * OldGenerationMonitor.QUIET_TURNS; turn++) {
+        for (int turn = 0; turn < 3 * OldGenerationMonitor.QUIET_CHECKS; turn++) {
             operations++;
-            watch.turn();
+            watch.collectIfNeeded();
         }
-        for (int turn = 1; turn < OldGenerationMonitor.QUIET_TURNS; turn++) {
-            watch.turn();
+        for (int turn = 1; turn < OldGenerationMonitor.QUIET_CHECKS; turn++) {
+            watch.collectIfNeeded();
         }
         assertThat(collections).hasValue(0);
-        watch.turn();
+        watch.collectIfNeeded();
         assertThat(collections).hasValue(1);
         used = alive + OldGenerationMonitor.QUIET_GROWTH_BYTES_MIN;
-        for (int turn = 0; turn < 3 * OldGenerationMonitor.QUIET_TURNS; turn++) {
-            watch.turn();
+        for (int turn = 0; turn < 3 * OldGenerationMonitor.QUIET_CHECKS; turn++) {
+            watch.collectIfNeeded();
         }
         assertThat(collections).hasValue(1);
     }
@@ -64,8 +64,8 @@ class OldGenerationMonitorTest {
         OldGenerationMonitor watch = watch();
         alive = 12 * MIB;
         used = 36 * MIB;
-        for (int turn = 0; turn < OldGenerationMonitor.QUIET_TURNS; turn++) {
-            watch.turn();
+        for (int turn = 0; turn < OldGenerationMonitor.QUIET_CHECKS; turn++) {
+            watch.collectIfNeeded();
         }
         assertThat(collections).hasValue(1);
     }

@@ -45,7 +45,7 @@ class SystemdNotifierTest {
                             .bind(new DomainSocketAddress(socket.toString()))
                             .sync()
                             .channel();
-            SystemdNotifier.ready(socket.toString(), transport, log.log());
+            SystemdNotifier.notifyReady(socket.toString(), transport, log.log());
             assertThat(told.get(30, TimeUnit.SECONDS)).isEqualTo("READY=1");
             daemon.close().sync();
         }
@@ -55,7 +55,7 @@ class SystemdNotifierTest {
     @Test
     void missingNotifySocketIsLoggedAndHarmless() throws Exception {
         try (SocketLoops transport = SocketLoops.open(1)) {
-            SystemdNotifier.ready(folder.resolve("absent").toString(), transport, log.log());
+            SystemdNotifier.notifyReady(folder.resolve("absent").toString(), transport, log.log());
         }
         assertThat(log.text()).contains("failed to notify systemd for readiness");
     }

@@ -32,7 +32,7 @@ class WarmUpWaitTest {
                         paused::add,
                         TestClock.ofNanos(() -> now),
                         QuietLog.create());
-        wait.then(() -> served++);
+        wait.runAfterWait(() -> served++);
         return wait;
     }
 
@@ -41,11 +41,11 @@ class WarmUpWaitTest {
         now += LIMIT_NANOS - 1;
         paused.remove().run();
         assertThat(served).isZero();
-        assertThat(wait.holdsClients()).isTrue();
+        assertThat(wait.delaysClients()).isTrue();
         event.run();
         paused.remove().run();
         assertThat(served).isOne();
-        assertThat(wait.holdsClients()).isFalse();
+        assertThat(wait.delaysClients()).isFalse();
         assertThat(paused).isEmpty();
     }
 
@@ -66,7 +66,7 @@ class WarmUpWaitTest {
 
     @Test
     void nobodyWaitsWithoutTheFlag() {
-        assertThat(begin(0).holdsClients()).isFalse();
+        assertThat(begin(0).delaysClients()).isFalse();
         assertThat(served).isOne();
     }
 
@@ -76,6 +76,6 @@ class WarmUpWaitTest {
         WarmUpWait wait = begin(LIMIT_NANOS);
         assertThat(served).isOne();
         member.hasWarmVoter = true;
-        assertThat(wait.holdsClients()).isFalse();
+        assertThat(wait.delaysClients()).isFalse();
     }
 }

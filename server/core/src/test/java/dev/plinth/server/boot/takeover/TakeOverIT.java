@@ -207,11 +207,11 @@ class TakeOverIT {
             assertThat(Polling.until(() -> connects(data, connected), LIMIT, new SystemClock()))
                     .isTrue();
             try (TakeOverConnection link = connected.get()) {
-                link.limitWaits(LIMIT);
+                link.setTimeout(LIMIT);
                 link.send(
                         TakeOverMessage.of(
                                 TakeOverConnection.HELLO, "versions", TakeOverConnection.VERSION));
-                assertThatThrownBy(() -> link.receive().require(TakeOverConnection.SOCKET))
+                assertThatThrownBy(() -> link.receive().requireVerb(TakeOverConnection.SOCKET))
                         .hasMessageContaining("no take-over has locked");
             }
             assertThat(node.revision()).isOne();

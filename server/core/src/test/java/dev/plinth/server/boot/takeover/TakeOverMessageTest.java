@@ -19,7 +19,7 @@ class TakeOverMessageTest {
                         SharedSocket.NO_DESCRIPTOR);
         String text = "socket host=%2Frun%2Fa+b%3D%C3%BC port=-1 keyspace=false";
 
-        assertThat(TakeOverMessage.offering(socket).encode()).isEqualTo(text);
+        assertThat(TakeOverMessage.socketOffer(socket).encode()).isEqualTo(text);
         assertThat(TakeOverMessage.decode(text + " later=1 bare").socket()).isEqualTo(socket);
     }
 
@@ -27,11 +27,11 @@ class TakeOverMessageTest {
     void writePathKeepsItsTextAndIsOptional() throws IOException {
         String text = "released write-path=direct%2Bdsync";
 
-        assertThat(TakeOverMessage.releasing(WritePath.DIRECT_DSYNC, null).encode())
+        assertThat(TakeOverMessage.filesReleased(WritePath.DIRECT_DSYNC, null).encode())
                 .isEqualTo(text);
         assertThat(TakeOverMessage.decode(text).writePath()).isEqualTo(WritePath.DIRECT_DSYNC);
         assertThat(TakeOverMessage.decode("released write-path=unknown").writePath()).isNull();
-        assertThat(TakeOverMessage.releasing(null, null).writePath()).isNull();
+        assertThat(TakeOverMessage.filesReleased(null, null).writePath()).isNull();
     }
 
     @Test
@@ -40,7 +40,7 @@ class TakeOverMessageTest {
         String text =
                 "released mark-index=9 mark-term=2 segment=0-0.wal end-offset=128 replay-offset=64 replay-crc=-5";
 
-        assertThat(TakeOverMessage.releasing(null, log).encode()).isEqualTo(text);
+        assertThat(TakeOverMessage.filesReleased(null, log).encode()).isEqualTo(text);
         assertThat(TakeOverMessage.decode(text).closedLog()).isEqualTo(log);
         assertThat(TakeOverMessage.decode("released").closedLog()).isNull();
     }
@@ -49,10 +49,10 @@ class TakeOverMessageTest {
     void unexpectedMessagesAreErrorsThatSayWhy() {
         assertThatThrownBy(() ->
                         TakeOverMessage.decode("refused reason=not+now")
-                                .require(TakeOverConnection.MEMBER))
+                                .requireVerb(TakeOverConnection.MEMBER))
                 .hasMessage("not now");
-        assertThatThrownBy(
-                        () -> TakeOverMessage.decode("switch").require(TakeOverConnection.PREPARE))
+        assertThatThrownBy(() ->
+                        TakeOverMessage.decode("switch").requireVerb(TakeOverConnection.PREPARE))
                 .hasMessage("expected the message \"prepare\", got \"switch\"");
         assertThatThrownBy(() -> TakeOverMessage.decode("drop number=%"))
                 .isInstanceOf(IOException.class);

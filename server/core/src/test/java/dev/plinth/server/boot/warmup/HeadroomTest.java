@@ -33,18 +33,18 @@ class HeadroomTest {
     @Test
     void aHeapThatFillsEndsTheWarmUpAtOnce() throws IOException {
         heap = 300;
-        headroom.require();
+        headroom.requireEnough();
         heap++;
-        assertThatThrownBy(headroom::require).hasMessageContaining("heap");
+        assertThatThrownBy(headroom::requireEnough).hasMessageContaining("heap");
     }
 
     @Test
     void manyConnectionsEndTheWarmUpAtTheNextCount() throws IOException {
         descriptors = 2048;
-        headroom.require();
+        headroom.requireEnough();
         descriptors++;
-        headroom.require();
-        now += Headroom.COUNT_NANOS;
-        assertThatThrownBy(headroom::require).hasMessageContaining("file descriptors");
+        headroom.requireEnough();
+        now += Headroom.COUNT_INTERVAL_NANOS;
+        assertThatThrownBy(headroom::requireEnough).hasMessageContaining("file descriptors");
     }
 }

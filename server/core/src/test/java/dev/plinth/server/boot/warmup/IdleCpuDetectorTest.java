@@ -36,7 +36,7 @@ class IdleCpuDetectorTest {
     private int work(int millis, long othersNanosPerMilli) {
         int worked = 0;
         for (int i = 0; i < millis; i++) {
-            if (halfACore.exists()) {
+            if (halfACore.hasSpareCpu()) {
                 worked++;
                 used += MILLI;
             }

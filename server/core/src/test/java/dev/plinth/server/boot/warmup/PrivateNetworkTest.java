@@ -27,7 +27,7 @@ class PrivateNetworkTest {
                 Socket other = new Socket()) {
             PrivateNetwork network =
                     new PrivateNetwork(sockets, address -> connect(other, address));
-            network.listen(MEMBER.port(), sockets.group()).accept(served::add);
+            network.listen(MEMBER.port(), sockets.group()).startAccepting(served::add);
             Channel own = network.connect(MEMBER, false, sockets.peerLoop(), _ -> {}).get();
             Channel accepted = served.take();
             assertThat(accepted.remoteAddress()).isEqualTo(own.localAddress());

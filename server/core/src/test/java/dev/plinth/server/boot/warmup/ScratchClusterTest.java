@@ -35,7 +35,7 @@ class ScratchClusterTest {
                     };
             ScratchLoad load = load(cluster, starter);
             while (load.writtenBytes() < ScratchCluster.WRITTEN_BYTES_MAX) {
-                load.round();
+                load.runRound();
             }
             assertThat(load.revision()).isGreaterThan(1000);
             assertThat(hosts.getFirst().disk().list(Path.of("/scratch0/member/wal")))
@@ -53,7 +53,7 @@ class ScratchClusterTest {
         try (ScratchCluster cluster = new ScratchCluster(shape, new SystemClock())) {
             ScratchLoad load = load(cluster, ScratchMembers.STARTER);
             for (int round = 0; round < ROUNDS; round++) {
-                load.round();
+                load.runRound();
             }
             assertThat(load.revision()).isGreaterThan(ROUNDS);
         }

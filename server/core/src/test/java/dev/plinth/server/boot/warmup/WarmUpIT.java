@@ -19,7 +19,7 @@ class WarmUpIT {
     @Test
     void itEndsWithoutAFailureAndLogsNothingElse(@TempDir Path dir) {
         Map<String, String> twoCores =
-                Map.of("PLINTH_JAVA_OPTS", "-D" + WarmUp.MILLICORES + "=2000");
+                Map.of("PLINTH_JAVA_OPTS", "-D" + WarmUp.MILLICORES_PROPERTY + "=2000");
         try (ServerProcess member = ServerProcess.plinthIn(twoCores, dir)) {
             member.awaitStartLine(ENDED);
             assertThat(member.stop()).isEqualTo(TERMINATED);

@@ -48,7 +48,7 @@ class WarmUpTest {
                 }
 
                 @Override
-                public void allCalls(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
+                public void fullWarmUp(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
                         throws IOException, InterruptedException {
                     String shape = isAlone ? "alone" : "cluster";
                     run(new Call(hasMember ? shape : shape + ", no member yet", isWanted));
@@ -83,11 +83,11 @@ class WarmUpTest {
     void theMemberServesAfterTheFirstCallsAndIsWarmAfterAll() throws Exception {
         WarmUp warmUp = warmUp(BOTH, FOREVER);
         released.countDown();
-        warmUp.memberStarts();
+        warmUp.startFirstCalls();
         warmUp.beforeServing();
         assertThat(logged()).contains("\"outcome\":\"complete\"");
         assertThat(warmUp.warmUpState().isWarm()).isFalse();
-        warmUp.memberRuns(true);
+        warmUp.startFullWarmUp(true);
         awaitWarm(warmUp);
         assertThat(calls).extracting(Call::name).containsExactly("first", "alone");
     }
@@ -95,7 +95,7 @@ class WarmUpTest {
     @Test
     void firstCallsThatHangDelayTheMemberOnlyUntilTheLimitAndAreToldToStop() throws Exception {
         WarmUp warmUp = warmUp(BOTH, MOMENT);
-        warmUp.memberStarts();
+        warmUp.startFirstCalls();
         BooleanSupplier isWanted = calls.take().isWanted();
         assertThat(isWanted.getAsBoolean()).isTrue();
         warmUp.beforeServing();
@@ -106,7 +106,7 @@ class WarmUpTest {
     @Test
     void aProcessWhoseWarmUpHangsIsWarmAtTheLimit() throws Exception {
         WarmUp warmUp = warmUp(BOTH, MOMENT);
-        warmUp.memberRuns(false);
+        warmUp.startFullWarmUp(false);
         awaitWarm(warmUp);
         assertThat(calls.take().isWanted().getAsBoolean()).isFalse();
         assertThat(logged()).contains("\"outcome\":\"cut short\"");
@@ -116,9 +116,9 @@ class WarmUpTest {
     void aFailureIsOnlyLogged() throws Exception {
         failure = new IOException("no files in memory");
         WarmUp warmUp = warmUp(BOTH, FOREVER);
-        warmUp.memberStarts();
+        warmUp.startFirstCalls();
         warmUp.beforeServing();
-        warmUp.memberRuns(false);
+        warmUp.startFullWarmUp(false);
         awaitWarm(warmUp);
         assertThat(logged()).contains("failed: java.io.IOException: no files in memory");
     }
@@ -129,9 +129,9 @@ class WarmUpTest {
         released.countDown();
         warmUp.runToEnd(FOREVER);
         assertThat(warmUp.warmUpState().isWarm()).isTrue();
-        warmUp.memberStarts();
+        warmUp.startFirstCalls();
         warmUp.beforeServing();
-        warmUp.memberRuns(true);
+        warmUp.startFullWarmUp(true);
         assertThat(calls).extracting(Call::name).containsExactly("cluster, no member yet");
     }
 
@@ -142,9 +142,9 @@ class WarmUpTest {
         WarmUp off = warmUp(WarmUp.Plan.of(config("--warm-up=false"), 2000, false), FOREVER);
         assertThat(off.warmUpState().isWarm()).isTrue();
         off.runToEnd(FOREVER);
-        off.memberStarts();
+        off.startFirstCalls();
         off.beforeServing();
-        off.memberRuns(true);
+        off.startFullWarmUp(true);
         assertThat(calls).isEmpty();
     }
 
@@ -152,8 +152,8 @@ class WarmUpTest {
     void itNeedsTheLaunchersConsentAndTwoCores() throws Exception {
         assertThat(WarmUp.Plan.of(config(), null, false))
                 .isEqualTo(new WarmUp.Plan(false, false, true));
-        assertThat(WarmUp.Plan.of(config(), 1999, false).hasAllCalls()).isFalse();
-        assertThat(WarmUp.Plan.of(config(), 2000, false).hasAllCalls()).isTrue();
+        assertThat(WarmUp.Plan.of(config(), 1999, false).hasFullWarmUp()).isFalse();
+        assertThat(WarmUp.Plan.of(config(), 2000, false).hasFullWarmUp()).isTrue();
     }
 
     @Test
@@ -173,7 +173,7 @@ class WarmUpTest {
     }
 
     private static ServerConfig config(String... flags) throws Exception {
-        return ConfigRules.conclude(
+        return ConfigRules.buildConfig(
                 new FlagParser(FlagTable.standard()).parse(List.of(flags)).values());
     }
 

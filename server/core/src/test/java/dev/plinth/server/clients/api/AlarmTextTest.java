@@ -12,9 +12,9 @@ class AlarmTextTest {
     void fieldsAreSeparatedWithoutATrailingSpace() {
         AlarmMember alarm =
                 AlarmMember.newBuilder().setMemberID(-1).setAlarm(AlarmType.NOSPACE).build();
-        assertThat(MaintenanceService.text(alarm))
+        assertThat(MaintenanceService.formatAlarm(alarm))
                 .isEqualTo("memberID:18446744073709551615 alarm:NOSPACE");
-        assertThat(MaintenanceService.text(alarm.toBuilder().clearMemberID().build()))
+        assertThat(MaintenanceService.formatAlarm(alarm.toBuilder().clearMemberID().build()))
                 .isEqualTo("alarm:NOSPACE");
     }
 }

@@ -73,7 +73,7 @@ final class AuthServiceTest {
                 assertThat(unread.size()).isBetween(1, BUDGET_BYTES / RESPONSE_BYTES);
                 for (FakeCall call : unread) {
                     assertThat(call.end().isOk()).isTrue();
-                    call.listener.ended();
+                    call.listener.onEnded();
                 }
                 calls.removeAll(unread);
             }

@@ -14,7 +14,7 @@ class BackgroundThrottleTest {
 
     private void send(int bursts) throws InterruptedException {
         for (int i = 0; i < 4 * bursts; i++) {
-            transfer.sent(BackgroundThrottle.BURST_BYTES / 4);
+            transfer.afterSending(BackgroundThrottle.BURST_BYTES / 4);
         }
     }
 

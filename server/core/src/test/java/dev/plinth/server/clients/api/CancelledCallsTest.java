@@ -87,7 +87,7 @@ final class CancelledCallsTest {
     private void shareTheProcess() {
         memory.quotas()
                 .of(Kind.SHARED)
-                .shareThrough(
+                .setAllocation(
                         new MemoryQuota.Allocation() {
                             @Override
                             public long limitBytes() {
@@ -95,7 +95,7 @@ final class CancelledCallsTest {
                             }
 
                             @Override
-                            public long maxBytes() {
+                            public long limitBytesIfAlone() {
                                 return BUDGET_BYTES;
                             }
 
@@ -111,14 +111,14 @@ final class CancelledCallsTest {
     private FakeCall send(MethodDescriptor<?, ?> method, MessageLite request) {
         FakeCall call = new FakeCall(method, headers);
         call.listener = around.handler(method).start(call);
-        var _ = call.listener.announced(200, null);
+        var _ = call.listener.onLengthAnnounced(200, null);
         int length = request.getSerializedSize();
-        byte[] array = call.listener.arrayFor(length);
+        byte[] array = call.listener.allocateArray(length);
         int offset = call.listener.offsetFor(length);
         request.toByteString().copyTo(array, offset);
-        call.listener.message(array, offset, length);
+        call.listener.onMessage(array, offset, length);
         if (!call.hasEnded() && method.getType().clientSendsOneMessage()) {
-            call.listener.halfClosed();
+            call.listener.onHalfClose();
         }
         return call;
     }
@@ -280,8 +280,8 @@ final class CancelledCallsTest {
     private FakeCall beginWatchRequest() {
         FakeCall call = new FakeCall(WatchGrpc.getWatchMethod());
         call.listener = around.handler(call.method()).start(call);
-        var _ = call.listener.announced(400_000, () -> 0);
-        call.listener.arrived(399_999);
+        var _ = call.listener.onLengthAnnounced(400_000, () -> 0);
+        call.listener.onBytesArrived(399_999);
         return call;
     }
 }

@@ -101,7 +101,7 @@ final class ClientPortHttpTest extends OpenClientPort {
 
     @Test
     void idleMainStoreReportsADiskThatHangsForItsKeyspaces() throws Exception {
-        around.context.state().others().watchDiskWith(() -> "the disk hangs");
+        around.context.state().otherStores().setDiskStallSupplier(() -> "the disk hangs");
         assertThat(send("GET", "/livez/disk_stall", "").body()).contains("the disk hangs");
         assertThat(send("GET", "/readyz", "").statusCode()).isEqualTo(503);
         assertThat(send("GET", "/livez", "").statusCode()).isEqualTo(200);
@@ -141,11 +141,11 @@ final class ClientPortHttpTest extends OpenClientPort {
         for (String path : List.of("/readyz", "/livez", "/livez?prefer_warm", "/health")) {
             assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(200);
         }
-        assertThat(WarmUpStatus.isIn(status())).isTrue();
+        assertThat(WarmUpStatus.isWarmingUp(status())).isTrue();
         member.cold = false;
         assertThat(send("GET", "/readyz/warm", "").statusCode()).isEqualTo(200);
         assertThat(send("GET", "/readyz?prefer_warm", "").statusCode()).isEqualTo(200);
-        assertThat(WarmUpStatus.isIn(status())).isFalse();
+        assertThat(WarmUpStatus.isWarmingUp(status())).isFalse();
     }
 
     private StatusResponse status() {

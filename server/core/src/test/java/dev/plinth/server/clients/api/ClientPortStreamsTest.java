@@ -87,7 +87,7 @@ final class ClientPortStreamsTest extends OpenClientPort {
                                         .setKey(ByteString.copyFromUtf8("k")))
                         .build());
         assertThat(responses.next().getCreated()).isTrue();
-        listener.acceptNoMore();
+        listener.stopAccepting();
         listener.closeAfter(0);
         assertThat(responses.end.get())
                 .extracting(Status::getCode)

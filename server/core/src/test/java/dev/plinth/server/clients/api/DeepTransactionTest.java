@@ -17,7 +17,7 @@ import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.apply.RequestValidator;
-import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.apply.Waiters;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.Caller;
@@ -87,7 +87,7 @@ final class DeepTransactionTest {
                                 new AlarmStore(around.backend),
                                 new AuthApplier(around.context.state().auth(), () -> true),
                                 null,
-                                new V2Data("write-only", QuietLog.create()),
+                                new V2DataGuard("write-only", QuietLog.create()),
                                 () -> 0),
                         around.context.state().quota(),
                         waiters,

@@ -55,7 +55,7 @@ final class EarlyTurnTest {
         try (var around =
                 new ServiceSurroundings(folder, MemoryBudget.unbounded(), Runnable::run)) {
             ServedMethod put =
-                    OpenCallCharge.around(
+                    OpenCallCharge.wrap(
                             new ServedMethod(KVGrpc.getPutMethod(), Busy::new),
                             new LimitedCalls(1 << 20),
                             null);

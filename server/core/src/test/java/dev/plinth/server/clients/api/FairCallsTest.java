@@ -111,7 +111,7 @@ final class FairCallsTest {
                 new Fairness.Settings(
                         isOn, RateLimitSyntax.parse(limits), 2, Long.MAX_VALUE, () -> 1);
         fairness = new Fairness(settings, timer, TestClock.ofNanos(() -> nowNanos), around.metrics);
-        context = around.context.sharing(fairness, "shop");
+        context = around.context.withScheduler(fairness, "shop");
         methods =
                 new MethodTable(
                         new Services(context, false).methods(_ -> Meter.NONE),
@@ -218,7 +218,8 @@ final class FairCallsTest {
         flood();
         FakeCall call = new FakeCall(KVGrpc.getPutMethod(), Headers.NONE, hog);
         call.listener = handler(call.method()).start(call);
-        assertThat(call.listener.announced(LARGE, () -> 0)).isEqualTo(Call.Memory.AWAITED);
+        assertThat(call.listener.onLengthAnnounced(LARGE, () -> 0))
+                .isEqualTo(Call.MemoryState.AWAITED);
         assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
         finishAll();
         assertThat(memory.chargedBytes(Use.REQUESTS)).isEqualTo(LARGE);
@@ -346,7 +347,8 @@ final class FairCallsTest {
         finishAll();
         FakeCall frozen = new FakeCall(KVGrpc.getPutMethod(), Headers.NONE, hog);
         frozen.listener = handler(frozen.method()).start(frozen);
-        assertThat(frozen.listener.announced(LARGE, () -> 0)).isEqualTo(Call.Memory.RESERVED);
+        assertThat(frozen.listener.onLengthAnnounced(LARGE, () -> 0))
+                .isEqualTo(Call.MemoryState.RESERVED);
         assertThat(fairness.load()).isGreaterThan(LARGE);
         nowNanos += TimeUnit.SECONDS.toNanos(1);
         eachSecond.run();
@@ -389,7 +391,7 @@ final class FairCallsTest {
         assertThat(stalled.sent).isEqualTo(2);
         assertThat(fairness.load()).isZero();
         stalled.isReady = true;
-        stalled.listener.ready();
+        stalled.listener.onReady();
         finishAll();
         assertThat(stalled.sent).isEqualTo(3);
     }

@@ -276,7 +276,7 @@ final class KvCallTest {
                                 RequestOp.newBuilder()
                                         .setRequestRange(RangeRequest.newBuilder().setLimit(-1)))
                         .build();
-        assertThat(PlainEncoding.isUsedBy(request, request.toByteArray().length)).isTrue();
+        assertThat(PlainEncoding.isPlain(request, request.toByteArray().length)).isTrue();
     }
 
     /** These requests are encoded again for the log, with everything that the message contains. */

@@ -113,7 +113,7 @@ final class LargeIntervalTest {
         RangeResult whole = view.range(query);
         assertThat(pieces).isGreaterThan(1);
         assertThat(size.pairs()).isEqualTo(whole.size());
-        assertThat(size.bytes()).isEqualTo(RangeBody.pairs(whole).bytes());
+        assertThat(size.bytes()).isEqualTo(RangeBody.pairsOnly(whole).bytes());
         assertThat(size.more()).isEqualTo(whole.more());
     }
 

@@ -160,13 +160,13 @@ final class LateTokenTest {
                         ? WatchRequest.newBuilder().setCreateRequest(create).build()
                         : RangeRequest.newBuilder().setKey(key).build();
         FakeCall call = open(isWatch ? WatchGrpc.getWatchMethod() : KVGrpc.getRangeMethod());
-        var _ = call.listener.announced(200, null);
-        call.listener.arrived(200);
+        var _ = call.listener.onLengthAnnounced(200, null);
+        call.listener.onBytesArrived(200);
         byte[] bytes = request.toByteArray();
         lastRequest = new WeakReference<>(bytes);
-        call.listener.message(bytes, 0, bytes.length);
+        call.listener.onMessage(bytes, 0, bytes.length);
         if (!call.hasEnded()) {
-            call.listener.halfClosed();
+            call.listener.onHalfClose();
         }
         return call;
     }
@@ -230,9 +230,9 @@ final class LateTokenTest {
     /** Sends all of a message but its last byte. */
     private FakeCall begin(MethodDescriptor<?, ?> method, int length) {
         FakeCall call = open(method);
-        var _ = call.listener.announced(length, () -> 0);
-        call.listener.arrived(length - 2);
-        call.listener.arrived(1);
+        var _ = call.listener.onLengthAnnounced(length, () -> 0);
+        call.listener.onBytesArrived(length - 2);
+        call.listener.onBytesArrived(1);
         return call;
     }
 }

@@ -16,13 +16,13 @@ final class LeaderMonitorTest {
         member.isElecting = true;
         LeaderMonitor watch = new LeaderMonitor(member, QuietLog.create());
         List<String> ended = new ArrayList<>();
-        var _ = watch.join(() -> ended.add("stream"));
-        watch.look();
+        var _ = watch.register(() -> ended.add("stream"));
+        watch.check();
         member.isElecting = false;
-        watch.look();
-        watch.look();
+        watch.check();
+        watch.check();
         assertThat(ended).isEmpty();
-        watch.look();
+        watch.check();
         assertThat(ended).containsExactly("stream");
     }
 
@@ -34,13 +34,13 @@ final class LeaderMonitorTest {
         LeaderMonitor watch = new LeaderMonitor(member, QuietLog.create());
         List<String> ended = new ArrayList<>();
         var _ =
-                watch.join(() -> {
+                watch.register(() -> {
                     ended.add("broken");
                     throw new IllegalStateException("call already closed");
                 });
-        var _ = watch.join(() -> ended.add("sound"));
+        var _ = watch.register(() -> ended.add("sound"));
         for (int check = 0; check < 3; check++) {
-            watch.look();
+            watch.check();
         }
         assertThat(ended).containsExactlyInAnyOrder("broken", "sound");
     }

@@ -149,7 +149,7 @@ final class LongKeyRangesTest {
 
         assertThat(
                         around.newTxnExecutor()
-                                .response(txn, view, CancellationCheck.NONE)
+                                .readAsMessage(txn, view, CancellationCheck.NONE)
                                 .getSucceeded())
                 .isEqualTo(holds);
     }

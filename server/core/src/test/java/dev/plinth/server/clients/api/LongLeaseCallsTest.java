@@ -170,7 +170,7 @@ final class LongLeaseCallsTest {
 
     private Reservation allMemory() {
         Reservation all = new Reservation(memory, Use.READS);
-        assertThat(all.tryAcquire(memory.largestBytes())).isTrue();
+        assertThat(all.tryAcquire(memory.callBytesMax())).isTrue();
         return all;
     }
 
@@ -182,7 +182,7 @@ final class LongLeaseCallsTest {
         others.close();
         assertThat(sentOnPool).containsExactly(true);
         assertThat(memory.chargedBytes(Use.READS)).isGreaterThan(KEYS * KEY_BYTES);
-        call.listener.ended();
+        call.listener.onEnded();
         assertThat(memory.chargedBytes(Use.READS)).isZero();
     }
 
@@ -200,7 +200,7 @@ final class LongLeaseCallsTest {
         Fairness.Settings settings =
                 new Fairness.Settings(true, RateLimitSyntax.parse(""), 2, Long.MAX_VALUE, () -> 1);
         Fairness fairness = new Fairness(settings, around.timer, TestClock.STOPPED, around.metrics);
-        CallScheduler real = around.context.sharing(fairness, "shop").scheduler();
+        CallScheduler real = around.context.withScheduler(fairness, "shop").scheduler();
         scheduler =
                 new CallScheduler() {
                     @Override

@@ -188,7 +188,7 @@ final class LongTransactionTest {
         AtomicInteger chances = new AtomicInteger();
         try (ReadView view = around.store.read()) {
             TxnRequest txn = txn(kind, times, END);
-            var _ = around.newTxnExecutor().response(txn, view, chances::incrementAndGet);
+            var _ = around.newTxnExecutor().readAsMessage(txn, view, chances::incrementAndGet);
         }
 
         assertThat(chances).hasValue(3);
@@ -224,7 +224,7 @@ final class LongTransactionTest {
         try (ReadView view = around.store.read()) {
             TxnRequest txn = TxnRequest.newBuilder().addCompare(compare).build();
             return around.newTxnExecutor()
-                    .response(txn, view, CancellationCheck.NONE)
+                    .readAsMessage(txn, view, CancellationCheck.NONE)
                     .getSucceeded();
         }
     }

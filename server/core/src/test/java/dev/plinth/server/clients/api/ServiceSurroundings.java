@@ -267,7 +267,7 @@ public final class ServiceSurroundings implements AutoCloseable {
                         old.memory(),
                         policy,
                         old.servesAsLearner(),
-                        old.others());
+                        old.otherStores());
         context =
                 new ServiceContext(
                         state,

@@ -263,7 +263,7 @@ final class SmallRequestsTest {
         try (Reservation other = new Reservation(memory, Use.READS);
                 Reservation waiting = new Reservation(memory, Use.READS)) {
             other.await(1 << 20, () -> {}, _ -> {});
-            waiting.await(memory.largestBytes(), () -> {}, _ -> {});
+            waiting.await(memory.callBytesMax(), () -> {}, _ -> {});
             store(1, VALUE_BYTES);
             applyProposal();
 
@@ -304,7 +304,7 @@ final class SmallRequestsTest {
         store(1, 1);
         FakeCall call = call(outdatedUpdate());
         try (Reservation lists = new Reservation(memory, Use.READS)) {
-            assertThat(lists.tryAcquire(memory.largestBytes())).isTrue();
+            assertThat(lists.tryAcquire(memory.callBytesMax())).isTrue();
             store(1, LARGE_BYTES);
             applyProposal();
 

@@ -114,9 +114,9 @@ final class UnexpectedFaultTest {
     void answerAboveTheLargestMessageIsRefusedLikeInEtcd() {
         int headerBytes = 10;
         FakeCall call = new FakeCall(KVGrpc.getRangeMethod());
-        assertThat(call.unary().refusesSize(1, Integer.MAX_VALUE - headerBytes)).isFalse();
+        assertThat(call.unary().refuseIfTooLarge(1, Integer.MAX_VALUE - headerBytes)).isFalse();
         assertThat(call.hasEnded()).isFalse();
-        assertThat(call.unary().refusesSize(1, 3_000_000_000L)).isTrue();
+        assertThat(call.unary().refuseIfTooLarge(1, 3_000_000_000L)).isTrue();
         assertThat(call.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
         assertThat(call.end().getDescription())
                 .isEqualTo(

@@ -77,23 +77,23 @@ class WatchOutboxTest {
     @Test
     void loopSendsShortEventsAndLeavesLongOnesToThePoolInOrder() {
         call.isReady = true;
-        WatchOutbox.Delivery plain = new WatchOutbox.Delivery(false, false);
-        assertThat(outbox.offer(0, plain, SomeEvents.deletion(10), 1)).isTrue();
+        WatchOutbox.WatcherOptions plain = new WatchOutbox.WatcherOptions(false, false);
+        assertThat(outbox.offerEvents(0, plain, SomeEvents.deletion(10), 1)).isTrue();
         outbox.wake();
         assertThat(call.sent).isOne();
         assertThat(pool).isEmpty();
 
         WatchEvents large = SomeEvents.deletion(WatchOutbox.LOOP_BYTES_MAX);
-        assertThat(outbox.offer(0, plain, large, 2)).isTrue();
+        assertThat(outbox.offerEvents(0, plain, large, 2)).isTrue();
         outbox.wake();
-        outbox.progress(2, WatchResponse.getDefaultInstance());
+        outbox.offerProgress(2, WatchResponse.getDefaultInstance());
         outbox.wake();
         assertThat(call.sent).as("nothing overtakes the long event").isOne();
         pool.remove().run();
         assertThat(call.sent).isEqualTo(3);
         assertThat(pool).isEmpty();
 
-        assertThat(outbox.offer(0, plain, SomeEvents.deletion(10), 3)).isTrue();
+        assertThat(outbox.offerEvents(0, plain, SomeEvents.deletion(10), 3)).isTrue();
         outbox.wake();
         assertThat(call.sent).as("back on the loop").isEqualTo(4);
     }
@@ -101,15 +101,15 @@ class WatchOutboxTest {
     @Test
     void stalledStreamTakesNoEventBeyondTheBudgetUntilItCanSend() {
         WatchEvents large = SomeEvents.deletion(BUDGET_BYTES);
-        WatchOutbox.Delivery plain = new WatchOutbox.Delivery(false, false);
-        assertThat(outbox.offer(0, plain, large, 1)).isFalse();
+        WatchOutbox.WatcherOptions plain = new WatchOutbox.WatcherOptions(false, false);
+        assertThat(outbox.offerEvents(0, plain, large, 1)).isFalse();
         outbox.wake();
         assertThat(resumed).isZero();
 
         call.isReady = true;
         outbox.wake();
         assertThat(resumed).isOne();
-        assertThat(outbox.offer(0, plain, large, 1)).isTrue();
+        assertThat(outbox.offerEvents(0, plain, large, 1)).isTrue();
         outbox.wake();
         assertThat(call.sent).isOne();
     }

@@ -86,7 +86,7 @@ class WatchPreviousPairsTest {
 
         void read() {
             call.isReady = true;
-            call.listener.ready();
+            call.listener.onReady();
             around.serveWatches(pool);
         }
 
@@ -104,7 +104,7 @@ class WatchPreviousPairsTest {
     }
 
     private static Client connection() {
-        return Client.connected(
+        return Client.ofConnection(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), null, false);
     }
 
@@ -150,7 +150,7 @@ class WatchPreviousPairsTest {
         assertThat(stream.responses.getFirst().getCompactRevision()).isEqualTo(deletion + 1);
 
         byte[] again = request(create().setKey(ByteString.copyFromUtf8(key(0))).setPrevKv(true));
-        stream.call.listener.message(again, 0, again.length);
+        stream.call.listener.onMessage(again, 0, again.length);
         var _ = put(1, 1);
         around.serveWatches(pool);
         assertThat(stream.events()).hasSize(1);
@@ -228,7 +228,7 @@ class WatchPreviousPairsTest {
             var _ = put(1, 10_000);
             Stream stream = new Stream(create());
             Stream leaving = new Stream(create());
-            assertThat(unread.tryAcquire(memory.largestBytes())).isTrue();
+            assertThat(unread.tryAcquire(memory.callBytesMax())).isTrue();
             long next = put(1, VALUE_BYTES);
             around.serveWatches(pool);
             assertThat(stream.events().size()).isOne();
@@ -252,7 +252,7 @@ class WatchPreviousPairsTest {
         try (Reservation lists = new Reservation(memory, Use.READS)) {
             var _ = put(1, VALUE_BYTES);
             Stream stream = new Stream(create());
-            assertThat(lists.tryAcquire(memory.largestBytes())).isTrue();
+            assertThat(lists.tryAcquire(memory.callBytesMax())).isTrue();
             var _ = put(1, VALUE_BYTES);
             around.serveWatches(pool);
             stream.assertHasPreviousValues(1);

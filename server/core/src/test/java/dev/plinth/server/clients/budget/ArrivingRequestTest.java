@@ -34,17 +34,17 @@ class ArrivingRequestTest {
         final ArrivingRequest request = new ArrivingRequest(memory, this);
 
         @Override
-        public void admitted() {
+        public void onMemoryReserved() {
             admitted.add(request);
         }
 
         @Override
-        public void reclaimed() {
+        public void onMemoryReclaimed() {
             reclaimed++;
         }
 
         @Override
-        public void later(Runnable task) {
+        public void runLater(Runnable task) {
             loop.add(task);
         }
 
@@ -59,7 +59,7 @@ class ArrivingRequestTest {
     }
 
     private boolean announce(ArrivingRequest call, int bytes) {
-        return call.admits(bytes, () -> connectionBytes);
+        return call.reserveOrWait(bytes, () -> connectionBytes);
     }
 
     private long charged() {
@@ -132,7 +132,7 @@ class ArrivingRequestTest {
         second.end();
         assertThat(charged()).isZero();
         assertThat(refusals).isEmpty();
-        assertThat(memory.arriving()).isEmpty();
+        assertThat(memory.arrivingRequests()).isEmpty();
     }
 
     @Test
@@ -157,7 +157,7 @@ class ArrivingRequestTest {
         memory.secondPassed();
         memory.secondPassed();
         if (completesJustThen) {
-            frozen.arrived();
+            frozen.markComplete();
         }
         loop.forEach(Runnable::run);
         assertThat(refusals).hasSize(completesJustThen ? 0 : 1);
@@ -169,8 +169,8 @@ class ArrivingRequestTest {
         ArrivingRequest first = unary();
         assertThat(announce(first, 8000)).isTrue();
         first.received(8000);
-        first.read();
-        first.arrived();
+        first.releaseUnreservedBytes();
+        first.markComplete();
         assertThat(announce(unary(), 7000)).isFalse();
         for (int second = 0; second < 5; second++) {
             memory.secondPassed();
@@ -184,7 +184,7 @@ class ArrivingRequestTest {
         assertThat(announce(stream, 3 * BUDGET)).isTrue();
         stream.received(3 * BUDGET);
         assertThat(charged()).isEqualTo(3 * BUDGET);
-        stream.read();
+        stream.releaseUnreservedBytes();
         assertThat(charged()).isZero();
     }
 }

@@ -86,12 +86,12 @@ class MemoryBudgetTest {
     void leasesAndWatchersShrinkTheBudgetButLeaveSomeOfIt() throws RefusedException {
         leaseBytes = 20 * MIB;
         memory.chargeWatcher(6 * MIB);
-        assertThat(memory.largestBytes()).isEqualTo(MemoryPlan.REQUEST_BYTES_MIN);
+        assertThat(memory.callBytesMax()).isEqualTo(MemoryPlan.REQUEST_BYTES_MIN);
         assertThatThrownBy(() -> memory.chargeWatcher(1))
                 .hasMessageContaining("watchers and leases");
         leaseBytes = 0;
         memory.releaseWatcher(6 * MIB);
-        assertThat(memory.largestBytes()).isEqualTo(plan.budgetBytes());
+        assertThat(memory.callBytesMax()).isEqualTo(plan.budgetBytes());
     }
 
     @Test
@@ -105,7 +105,7 @@ class MemoryBudgetTest {
                         return super.schedule(() -> {}, 0, unit);
                     }
                 }) {
-            memory.countSecondsOn(timer);
+            memory.setTimer(timer);
             memory.chargeBacklog(Use.WATCHES, 10 * MIB);
             leaseBytes = 20 * MIB;
             assertThat(memory.hasBacklogReserve(() -> told.add("woken"))).isFalse();

@@ -26,7 +26,7 @@ final class PausedClientEvictorTest {
         call.isReady = false;
         Reservation held = new Reservation(memory, Use.READS);
         assertThat(held.tryAcquire(bytes)).isTrue();
-        held.dependsOn(call);
+        held.holdUntilRead(call);
         return call;
     }
 

@@ -48,7 +48,8 @@ final class CallGuardTest {
                         KVGrpc.getRangeMethod(),
                         Headers.NONE,
                         Client.local(new Origin("", 0, ""), null));
-        Status status = CallGuard.status(call, new RejectedExecutionException(), log.log());
+        Status status =
+                CallGuard.statusOfFailure(call, new RejectedExecutionException(), log.log());
         assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
         assertThat(log.text()).isEmpty();
     }

@@ -21,7 +21,7 @@ class CallMetricsTest {
     private final CallMetrics calls = new CallMetrics(metrics, false, TestClock.STOPPED);
 
     private long failuresAfter(Status end) {
-        calls.of(WatchGrpc.getWatchMethod()).started(Headers.NONE).ended(end);
+        calls.meterFor(WatchGrpc.getWatchMethod()).onCallStarted(Headers.NONE).onCallEnded(end);
         return metrics.counters("etcd_network_server_stream_failures_total", "", "Type", "API")
                 .with("receive", "watch")
                 .value();
@@ -42,7 +42,7 @@ class CallMetricsTest {
 
     @Test
     void readersSeeTheZerosOfAMethodThatWasNeverCalled() {
-        var _ = calls.of(WatchGrpc.getWatchMethod());
+        var _ = calls.meterFor(WatchGrpc.getWatchMethod());
 
         assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
                 .containsPattern("grpc_server_started_total.*Watch.* 0\n")
@@ -51,28 +51,29 @@ class CallMetricsTest {
 
     @Test
     void aStopWaitsForTheLastCallThatEndsByItself() {
-        var _ = calls.of(WatchGrpc.getWatchMethod()).started(Headers.NONE);
+        var _ = calls.meterFor(WatchGrpc.getWatchMethod()).onCallStarted(Headers.NONE);
         assertThat(calls.endOfFiniteCalls().getCount()).isZero();
 
-        Meter snapshot = calls.of(MaintenanceGrpc.getSnapshotMethod()).started(Headers.NONE);
-        Meter put = calls.of(KVGrpc.getPutMethod()).started(Headers.NONE);
+        Meter snapshot =
+                calls.meterFor(MaintenanceGrpc.getSnapshotMethod()).onCallStarted(Headers.NONE);
+        Meter put = calls.meterFor(KVGrpc.getPutMethod()).onCallStarted(Headers.NONE);
         CountDownLatch end = calls.endOfFiniteCalls();
-        put.ended(Status.OK);
+        put.onCallEnded(Status.OK);
         assertThat(end.getCount()).isOne();
-        snapshot.ended(Status.CANCELLED);
+        snapshot.onCallEnded(Status.CANCELLED);
         assertThat(end.getCount()).isZero();
     }
 
     @Test
     void methodsOfKeyspacesHaveNoSeriesBeforeTheirFirstCall() {
         Meter meter =
-                calls.of(
+                calls.meterFor(
                         InsightCalls.DU.toBuilder()
                                 .setFullMethodName("plinth.Keyspaces/Report")
                                 .build());
         assertThat(ExpositionFormat.PROMETHEUS.write(metrics)).doesNotContain("Report");
-        meter.started(Headers.NONE).ended(Status.OK);
-        meter.started(Headers.NONE).ended(Status.OK);
+        meter.onCallStarted(Headers.NONE).onCallEnded(Status.OK);
+        meter.onCallStarted(Headers.NONE).onCallEnded(Status.OK);
         assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
                 .containsPattern("grpc_server_handled_total.*\"OK\".*Report.* 2\n");
     }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 final class ClientTest {
     private static @Nullable String user(boolean namesUsers, String... headers) {
         Client alice =
-                Client.connected(
+                Client.ofConnection(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
                         "alice",
                         namesUsers);

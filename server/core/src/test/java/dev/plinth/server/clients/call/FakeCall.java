@@ -61,12 +61,12 @@ public final class FakeCall extends Call {
     /** Starts the call, and sends its first request. */
     public void start(Handler handler, byte[] request) {
         listener = handler.start(this);
-        byte[] array = listener.arrayFor(request.length);
+        byte[] array = listener.allocateArray(request.length);
         int offset = listener.offsetFor(request.length);
         System.arraycopy(request, 0, array, offset, request.length);
-        listener.message(array, offset, request.length);
+        listener.onMessage(array, offset, request.length);
         if (method().getType().clientSendsOneMessage()) {
-            listener.halfClosed();
+            listener.onHalfClose();
         }
     }
 
@@ -92,7 +92,7 @@ public final class FakeCall extends Call {
 
     public void cancel() {
         isCancelled = true;
-        listener.ended();
+        listener.onEnded();
     }
 
     public boolean hasEnded() {
@@ -134,7 +134,7 @@ public final class FakeCall extends Call {
     }
 
     @Override
-    public long takenBytes() {
+    public long sendProgressBytes() {
         return takenBytes;
     }
 

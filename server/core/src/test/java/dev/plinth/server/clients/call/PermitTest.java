@@ -23,7 +23,7 @@ final class PermitTest {
 
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
     private final Scheduler scheduler = new Scheduler(() -> 0, (_, _) -> {}, () -> 0, 2, 1);
-    private final Flow flow = scheduler.open("shop", () -> 0).connection("", "connection");
+    private final Flow flow = scheduler.openKeyspace("shop", () -> 0).connection("", "connection");
     private final AtomicInteger openCalls = new AtomicInteger();
 
     /** A tenant's call whose request has arrived. */
@@ -37,10 +37,10 @@ final class PermitTest {
                     protected void resume() {}
                 };
         openCalls.incrementAndGet();
-        reader.permit().holdOpenCall(openCalls::decrementAndGet);
-        var _ = reader.announced(BYTES, null);
-        reader.arrived(BYTES);
-        reader.message(new byte[BYTES], 0, BYTES);
+        reader.permit().holdOpenCallCharge(openCalls::decrementAndGet);
+        var _ = reader.onLengthAnnounced(BYTES, null);
+        reader.onBytesArrived(BYTES);
+        reader.onMessage(new byte[BYTES], 0, BYTES);
         return reader.permit();
     }
 
@@ -54,7 +54,7 @@ final class PermitTest {
                 },
                 permit::pin,
                 () -> assertThat(permit.reserveOrWait(BYTES, () -> {})).isTrue(),
-                () -> permit.beginProposal(BYTES, /* takesTurn= */ true),
+                () -> permit.beginProposal(BYTES, /* keepsTurn= */ true),
                 permit::releaseRequest,
                 permit::unpin,
                 () -> assertThat(permit.tryReserve(2 * BYTES)).isTrue(),
@@ -66,7 +66,7 @@ final class PermitTest {
         for (Use use : Use.values()) {
             assertThat(memory.chargedBytes(use)).as(use.label()).isZero();
         }
-        assertThat(memory.takenBytes()).isZero();
+        assertThat(memory.takenFromPoolsBytes()).isZero();
         assertThat(scheduler.load()).isZero();
         assertThat(openCalls).hasValue(0);
     }
@@ -102,7 +102,7 @@ final class PermitTest {
     void proposalKeepsTheTurnAndPaysForTheCall() {
         Permit permit = open();
         assertThat(permit.takeTurnOrWait(flow, Resource.WRITES, 1, /* isExempt= */ false)).isTrue();
-        permit.beginProposal(BYTES, /* takesTurn= */ true);
+        permit.beginProposal(BYTES, /* keepsTurn= */ true);
         permit.close();
         assertThat(scheduler.load()).isOne();
         assertThat(memory.chargedBytes(Use.WRITES)).isGreaterThan(BYTES);

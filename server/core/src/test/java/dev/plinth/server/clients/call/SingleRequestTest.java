@@ -52,7 +52,7 @@ final class SingleRequestTest {
                     throw new RejectedExecutionException();
                 });
         assertThat(call.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-        call.listener.ended();
+        call.listener.onEnded();
         assertThat(client.abandonedBytes()).hasValue(0);
     }
 }

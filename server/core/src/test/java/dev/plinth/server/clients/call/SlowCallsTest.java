@@ -9,7 +9,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.activity.KeptRequest;
+import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.TestClock;
@@ -76,9 +76,9 @@ class SlowCallsTest {
                         .addSuccess(RequestOp.newBuilder().setRequestPut(put))
                         .build();
         now = 150 * MILLI;
-        calls.responded(
+        calls.record(
                 new FakeCall(KVGrpc.getTxnMethod()),
-                new KeptRequest() {
+                new LazilyDecodedRequest() {
                     @Override
                     public MessageLite message() {
                         return txn;
@@ -104,7 +104,7 @@ class SlowCallsTest {
         for (int second = 1; second <= 2; second++) {
             for (int i = 0; i < 3 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
                 now = second * 1000L * MILLI + i * MILLI * 10 / 3;
-                calls.responded(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+                calls.record(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
             }
             assertThat(log.text().lines()).hasSize(second * SlowCalls.LINES_PER_SECOND_MAX);
         }
@@ -115,12 +115,12 @@ class SlowCallsTest {
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         now = 400 * MILLI;
         for (int i = 0; i < SlowCalls.LINES_PER_SECOND_MAX; i++) {
-            calls.responded(call, null, null, Status.OK, 0, 0, 0, 0);
+            calls.record(call, null, null, Status.OK, 0, 0, 0, 0);
         }
         assertThat(log.text().lines().filter(line -> line.contains("trace[0] put")).count())
-                .isEqualTo(SlowCalls.LINES_IN_A_ROW_MAX);
+                .isEqualTo(SlowCalls.BURST_LINES_MAX);
         assertThat(log.text().lines().filter(line -> line.contains("request stats")).count())
-                .isEqualTo(SlowCalls.LINES_IN_A_ROW_MAX);
+                .isEqualTo(SlowCalls.BURST_LINES_MAX);
     }
 
     @Test
@@ -128,7 +128,7 @@ class SlowCallsTest {
         SlowCalls.SharedLimit limit = new SlowCalls.SharedLimit();
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         for (now = 1000 * MILLI; now < 2000 * MILLI; now += 10 * MILLI) {
-            storeUnder(limit).responded(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+            storeUnder(limit).record(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
         }
         assertThat(log.text().lines()).hasSize(SlowCalls.SHARED_CALLS_PER_SECOND_MAX);
     }
@@ -139,12 +139,12 @@ class SlowCallsTest {
         SlowCalls flooded = storeUnder(limit);
         FakeCall put = new FakeCall(KVGrpc.getPutMethod());
         for (now = 1000 * MILLI; now < 1990 * MILLI; now += MILLI) {
-            flooded.responded(put, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+            flooded.record(put, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
         }
-        assertThat(log.text().lines()).hasSize(SlowCalls.SHARING_STORE_CALLS_PER_SECOND_MAX);
+        assertThat(log.text().lines()).hasSize(SlowCalls.STORE_CALLS_PER_SECOND_MAX);
 
         FakeCall txn = new FakeCall(KVGrpc.getTxnMethod());
-        storeUnder(limit).responded(txn, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+        storeUnder(limit).record(txn, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
         assertThat(log.text()).contains("] transaction");
     }
 
@@ -161,7 +161,7 @@ class SlowCallsTest {
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         now = MILLI;
         for (int i = 0; i < 2 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
-            all.responded(call, null, null, Status.OK, 0, 0, 0, 0);
+            all.record(call, null, null, Status.OK, 0, 0, 0, 0);
         }
         assertThat(log.text().lines()).hasSize(SlowCalls.LINES_PER_SECOND_MAX);
     }
@@ -170,19 +170,19 @@ class SlowCallsTest {
     void callsThatWereHeldBackLeaveTheLinesToOthers() {
         FakeCall greedy = new FakeCall(KVGrpc.getPutMethod());
         for (now = 1000 * MILLI; now < 1999 * MILLI; now += MILLI) {
-            calls.responded(greedy, null, null, Status.OK, 140 * MILLI, now - 150 * MILLI, 0, 0);
+            calls.record(greedy, null, null, Status.OK, 140 * MILLI, now - 150 * MILLI, 0, 0);
         }
         assertThat(log.text().lines()).hasSize(SlowCalls.HELD_BACK_PER_SECOND_MAX);
 
         FakeCall polite = new FakeCall(KVGrpc.getTxnMethod());
-        calls.responded(polite, null, null, Status.OK, MILLI, now - 150 * MILLI, 0, 0);
+        calls.record(polite, null, null, Status.OK, MILLI, now - 150 * MILLI, 0, 0);
         assertThat(log.text()).contains("] transaction");
     }
 
     @Test
     void linesHaveNoBreakdownWithoutARecord() {
         now = 400 * MILLI;
-        calls.responded(new FakeCall(KVGrpc.getPutMethod()), null, null, Status.OK, 0, 0, 0, 0);
+        calls.record(new FakeCall(KVGrpc.getPutMethod()), null, null, Status.OK, 0, 0, 0, 0);
         assertThat(log.text())
                 .contains("trace[0] put", "request stats")
                 .doesNotContain("breakdown");

@@ -48,7 +48,7 @@ final class UnreadResponsesTest {
                 () -> {
                     throw new RejectedExecutionException();
                 };
-        assertThat(waiting.unary.permit().passUnreadOrWait(rejected)).isFalse();
+        assertThat(waiting.unary.permit().checkClientKeepsUpOrWait(rejected)).isFalse();
         first.unary.permit().close();
         assertThat(waiting.call.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
@@ -131,7 +131,7 @@ final class UnreadResponsesTest {
         final UnaryCall unary = call.unary();
 
         boolean isPutOff() {
-            return !unary.permit().passUnreadOrWait(() -> continued.add(this));
+            return !unary.permit().checkClientKeepsUpOrWait(() -> continued.add(this));
         }
 
         void answer() {

@@ -32,7 +32,7 @@ final class FastPathWriteTest {
     }
 
     private static long scan(byte[] bytes) {
-        return FastPathWrite.txn(bytes, 0, bytes.length, OPERATIONS_MAX);
+        return FastPathWrite.summarizeTxn(bytes, 0, bytes.length, OPERATIONS_MAX);
     }
 
     @ParameterizedTest
@@ -92,7 +92,7 @@ final class FastPathWriteTest {
         validator.checkOverlap(txn);
         assertThat(txn.toByteArray()).isEqualTo(bytes);
         assertThat(RequestValidator.isReadOnly(txn)).isFalse();
-        assertThat(FastPathWrite.chargeBytes(summary)).isEqualTo(BackendQuota.charge(txn));
+        assertThat(FastPathWrite.chargeBytes(summary)).isEqualTo(BackendQuota.chargeOf(txn));
         List<RequestOp> all =
                 Stream.concat(txn.getSuccessList().stream(), txn.getFailureList().stream())
                         .toList();

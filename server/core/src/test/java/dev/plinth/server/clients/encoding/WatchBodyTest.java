@@ -26,7 +26,7 @@ class WatchBodyTest {
     }
 
     private static WatchResponse received(EncodedResponse reply) throws IOException {
-        return reply.kept().toWatchResponse();
+        return reply.detached().toWatchResponse();
     }
 
     @Test

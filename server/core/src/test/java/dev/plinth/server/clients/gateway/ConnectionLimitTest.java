@@ -7,7 +7,7 @@ import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.ListenerOptions;
-import dev.plinth.server.clients.listener.PlainHttp;
+import dev.plinth.server.clients.listener.NonGrpcHandlers;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.http2.RequestHandler;
 import dev.plinth.server.rpc.Meter;
@@ -35,8 +35,8 @@ class ConnectionLimitTest {
     private final ConnectionLimit limit = new ConnectionLimit(3, warnings::incrementAndGet);
 
     /** Sends back what it receives. */
-    private final PlainHttp echo =
-            new PlainHttp() {
+    private final NonGrpcHandlers echo =
+            new NonGrpcHandlers() {
                 @Override
                 public void serve(ChannelPipeline pipeline) {
                     served.incrementAndGet();
@@ -55,7 +55,7 @@ class ConnectionLimitTest {
                 }
 
                 @Override
-                public RequestHandler sharedRequests() {
+                public RequestHandler http2RequestHandler() {
                     throw new AssertionError("no gRPC here");
                 }
             };

@@ -49,7 +49,7 @@ final class GatewayCallTest {
                         caller -> services.start(method, MESSAGE_BYTES_MAX, caller),
                         (MethodDescriptor<Message, Message>) method,
                         new JsonResponses(
-                                WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
+                                WatchResponse.getDescriptor(), true, new JsonShape.Cache()),
                         JsonDialect.CURRENT,
                         response,
                         Runnable::run,
@@ -111,9 +111,9 @@ final class GatewayCallTest {
         GatewayCall call =
                 new GatewayCall(
                         caller -> services.start(KVGrpc.getPutMethod(), body.length(), caller),
-                        HttpGateway.ofMessages(KVGrpc.getPutMethod()),
+                        HttpGateway.asMessageMethod(KVGrpc.getPutMethod()),
                         new JsonResponses(
-                                PutResponse.getDescriptor(), false, new JsonShape.Shapes()),
+                                PutResponse.getDescriptor(), false, new JsonShape.Cache()),
                         JsonDialect.CURRENT,
                         response,
                         Runnable::run,
@@ -154,12 +154,12 @@ final class GatewayCallTest {
         }
 
         @Override
-        public void message(byte[] array, int offset, int length) {
+        public void onMessage(byte[] array, int offset, int length) {
             sent++;
         }
 
         @Override
-        public void ended() {
+        public void onEnded() {
             cancelled = true;
         }
     }

@@ -61,9 +61,9 @@ final class GatewayMemoryTest {
             call =
                     new GatewayCall(
                             this::start,
-                            HttpGateway.ofMessages(WatchGrpc.getWatchMethod()),
+                            HttpGateway.asMessageMethod(WatchGrpc.getWatchMethod()),
                             new JsonResponses(
-                                    WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
+                                    WatchResponse.getDescriptor(), true, new JsonShape.Cache()),
                             JsonDialect.CURRENT,
                             response,
                             loop::add,

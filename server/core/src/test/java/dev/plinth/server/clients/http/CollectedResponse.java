@@ -36,7 +36,7 @@ public final class CollectedResponse implements HttpResponder {
     }
 
     @Override
-    public void cutOff() {}
+    public void abort() {}
 
     @Override
     public void finish() {
@@ -49,7 +49,7 @@ public final class CollectedResponse implements HttpResponder {
     }
 
     @Override
-    public void readOn() {}
+    public void resumeReading() {}
 
     @Override
     public void header(String name, String value) {}

@@ -18,7 +18,8 @@ class HeldRequestsTest {
     @BeforeEach
     void connect() {
         memory.add(socket, "owner", true);
-        HttpPipeline.http1(socket.pipeline(), (_, _, _, _) -> HttpConnection.IgnoredBody.INSTANCE);
+        HttpPipeline.addHttp1Handlers(
+                socket.pipeline(), (_, _, _, _) -> HttpConnection.IgnoredBody.INSTANCE);
     }
 
     @AfterEach

@@ -24,7 +24,7 @@ final class Http1FramingTest {
     private final List<HttpResponder> responses = new ArrayList<>();
 
     Http1FramingTest() {
-        HttpPipeline.http1(
+        HttpPipeline.addHttp1Handlers(
                 channel.pipeline(),
                 (request, response, _, _) -> {
                     paths.add(request.uri());
@@ -111,7 +111,7 @@ final class Http1FramingTest {
         HttpResponder response = responses.getFirst();
 
         response.begin(HttpResponseStatus.OK, "");
-        response.announce(3, true);
+        response.announceDocument(3, true);
         response.chunk(new byte[] {'{'}, false);
         response.chunk(new byte[] {'}', '\n'}, true);
         response.chunk(new byte[] {'1'}, true);

@@ -26,7 +26,7 @@ final class HttpConnectionTest {
         HttpConnection.Dispatcher dispatcher =
                 new HttpConnection.Dispatcher() {
                     @Override
-                    public boolean takesTurn(
+                    public boolean takeTurnOrWait(
                             HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
                         line.add(begin);
                         return false;
@@ -44,7 +44,7 @@ final class HttpConnectionTest {
                     }
                 };
         EmbeddedChannel channel = new EmbeddedChannel();
-        HttpPipeline.http1(channel.pipeline(), dispatcher);
+        HttpPipeline.addHttp1Handlers(channel.pipeline(), dispatcher);
         channel.writeInbound(
                 Unpooled.copiedBuffer("GET /a HTTP/1.1\r\n\r\nGET /b HTTP/1.1\r\n\r\n", US_ASCII));
         channel.pipeline().fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
@@ -88,7 +88,7 @@ final class HttpConnectionTest {
                     }
                 };
         EmbeddedChannel channel = new EmbeddedChannel();
-        HttpPipeline.http1(channel.pipeline(), (_, _, _, _) -> recorder);
+        HttpPipeline.addHttp1Handlers(channel.pipeline(), (_, _, _, _) -> recorder);
         channel.writeInbound(
                 Unpooled.copiedBuffer(
                         "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n", US_ASCII));

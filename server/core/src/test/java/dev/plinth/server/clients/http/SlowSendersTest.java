@@ -49,7 +49,7 @@ class SlowSendersTest {
     @BeforeEach
     void open() {
         channel.freezeTime();
-        HttpPipeline.http1(channel.pipeline(), new Silent());
+        HttpPipeline.addHttp1Handlers(channel.pipeline(), new Silent());
     }
 
     @AfterEach
@@ -73,7 +73,7 @@ class SlowSendersTest {
     @Test
     void endlessHeadersTimeOut() {
         send("GET / HTTP/1.1\r\n");
-        for (int second = 1; second < HttpPipeline.HEADERS_SECONDS; second++) {
+        for (int second = 1; second < HttpPipeline.HEADERS_TIMEOUT_SECONDS; second++) {
             pass(1000);
             send("x-%d: y\r\n".formatted(second));
         }
@@ -115,10 +115,10 @@ class SlowSendersTest {
 
     @Test
     void idleConnectionsAndThoseWaitingForAnAnswerStayOpen() {
-        pass(10 * HttpPipeline.HEADERS_SECONDS * 1000);
+        pass(10 * HttpPipeline.HEADERS_TIMEOUT_SECONDS * 1000);
         assertThat(channel.isOpen()).isTrue();
         send(HEADERS.formatted("document") + "body");
-        pass(10 * HttpPipeline.HEADERS_SECONDS * 1000);
+        pass(10 * HttpPipeline.HEADERS_TIMEOUT_SECONDS * 1000);
         assertThat(channel.isOpen()).isTrue();
     }
 
@@ -130,7 +130,7 @@ class SlowSendersTest {
     void requestWaitingForThePreviousOneDoesNotTimeOut() {
         send(HEADERS.formatted("document") + "body");
         send(HEADERS.formatted("document"));
-        pass(10 * HttpPipeline.HEADERS_SECONDS * 1000);
+        pass(10 * HttpPipeline.HEADERS_TIMEOUT_SECONDS * 1000);
         assertThat(channel.isOpen()).isTrue();
     }
 }

@@ -49,7 +49,7 @@ final class UnreadPagesTest {
         TestClient client =
                 new TestClient(
                         TestClient.LENIENT,
-                        (stream, head) -> SharedStream.begin(stream, head, dispatcher),
+                        (stream, head) -> Http2RequestStream.begin(stream, head, dispatcher),
                         socket -> memory.add(socket, "owner", true));
         client.preface().settings(new Http2Settings()).exchange();
         return client;
@@ -102,7 +102,7 @@ final class UnreadPagesTest {
                     }
                 };
         memory.add(socket, "owner", true);
-        HttpPipeline.http1(socket.pipeline(), dispatcher);
+        HttpPipeline.addHttp1Handlers(socket.pipeline(), dispatcher);
         socket.writeInbound(Unpooled.copiedBuffer("GET / HTTP/1.1\r\nHost: a\r\n\r\n", US_ASCII));
         assertThat(memory.heldBytes()).isBetween(590_000L, 630_000L);
 

@@ -39,7 +39,8 @@ final class WebSocketBufferTest {
         }
 
         @Override
-        public boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
+        public boolean takeTurnOrWait(
+                HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
             loop.execute(() -> assertThat(begin.getAsBoolean()).isTrue());
             return false;
         }
@@ -57,7 +58,7 @@ final class WebSocketBufferTest {
 
     @BeforeEach
     void open() {
-        HttpPipeline.http1(channel.pipeline(), new Gateway());
+        HttpPipeline.addHttp1Handlers(channel.pipeline(), new Gateway());
         String handshake =
                 """
                 GET /v3/watch HTTP/1.1\r
@@ -79,7 +80,7 @@ final class WebSocketBufferTest {
     @Test
     void socketWhoseRequestHasWaitedHasNoDeadlineForHeaders() {
         beginFrame();
-        channel.advanceTimeBy(HttpPipeline.HEADERS_SECONDS + 1, TimeUnit.SECONDS);
+        channel.advanceTimeBy(HttpPipeline.HEADERS_TIMEOUT_SECONDS + 1, TimeUnit.SECONDS);
         channel.runScheduledPendingTasks();
         assertThat(channel.isOpen()).isTrue();
     }

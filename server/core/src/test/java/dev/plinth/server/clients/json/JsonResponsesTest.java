@@ -35,14 +35,14 @@ class JsonResponsesTest {
     private static final int DEPTH_MAX = 5;
     private static final ResponsePacer AT_ONCE = () -> true;
 
-    private final JsonShape.Shapes shapes = new JsonShape.Shapes();
+    private final JsonShape.Cache shapes = new JsonShape.Cache();
 
     private JsonResponses answers(Message prototype, boolean isStream) {
         return new JsonResponses(prototype.getDescriptorForType(), isStream, shapes);
     }
 
     private String json(Message message) throws IOException {
-        return new String(answers(message, false).whole(message.toByteArray()), UTF_8);
+        return new String(answers(message, false).toJson(message.toByteArray()), UTF_8);
     }
 
     static Stream<Message> responsesOfAllRoutes() {
@@ -204,7 +204,7 @@ class JsonResponsesTest {
                         new byte[] {0x0b, 0x0c},
                         new byte[] {0x0a, -1, -1, -1, -1, 0x0f},
                         new byte[] {0x0a, 0x02, 0x0a, 0x05})) {
-            assertThatThrownBy(() -> answers(prototype, false).whole(damaged))
+            assertThatThrownBy(() -> answers(prototype, false).toJson(damaged))
                     .isInstanceOf(IOException.class);
         }
     }

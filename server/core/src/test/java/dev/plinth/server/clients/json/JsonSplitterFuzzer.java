@@ -51,7 +51,7 @@ public final class JsonSplitterFuzzer {
                 try {
                     assertThat(usual)
                             .as(document)
-                            .isEqualTo(JsonMapping.parse(document, prototype));
+                            .isEqualTo(JsonMapping.parseWithProtobuf(document, prototype));
                 } catch (JsonSyntaxException e) {
                     throw new AssertionError("only the library refuses " + document, e);
                 }

@@ -75,7 +75,7 @@ class JsonSplitterTest {
     void firstDocumentWaitsOffTheHeapUntilTheEnd() throws JsonSyntaxException {
         String document = "[\"" + "x".repeat(5000) + "\"]";
         splitter.feedFirst(Unpooled.copiedBuffer(document + "no JSON", UTF_8));
-        assertThat(splitter.hasCompleted()).isTrue();
+        assertThat(splitter.hasCompletedDocument()).isTrue();
         assertThat(documents).isEmpty();
         splitter.end();
         assertThat(documents).containsExactly(document);
@@ -89,7 +89,7 @@ class JsonSplitterTest {
             for (int at = 0; at < 20; at++) {
                 byte[] text = "x".repeat(20).getBytes(UTF_8);
                 text[at] = (byte) value;
-                assertThat(JsonStringScanner.end(text, 0, text.length))
+                assertThat(JsonStringScanner.indexOfSpecial(text, 0, text.length))
                         .isEqualTo(isSpecial ? at : 20);
             }
         }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 final class HandshakeThrottleTest {
     private final EventLoopThrottle turns =
-            new EventLoopThrottle(HandshakeThrottle.PER_ROUND, 1, () -> 0);
+            new EventLoopThrottle(HandshakeThrottle.HANDSHAKES_PER_ROUND, 1, () -> 0);
     private final EmbeddedChannel channel = new EmbeddedChannel(new HandshakeThrottle(turns));
     private final ByteBuf hello = Unpooled.buffer().writeByte(22);
 
@@ -48,7 +48,7 @@ final class HandshakeThrottleTest {
     }
 
     private void arriveSecond() {
-        assertThat(turns.take(channel.eventLoop(), () -> true)).isTrue();
+        assertThat(turns.admitOrQueue(channel.eventLoop(), () -> true)).isTrue();
         channel.pipeline().fireChannelRead(hello).fireChannelReadComplete();
     }
 }

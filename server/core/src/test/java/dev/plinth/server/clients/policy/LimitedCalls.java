@@ -18,7 +18,7 @@ public final class LimitedCalls implements ClientPolicy, CallQuota {
     }
 
     @Override
-    public CallQuota calls() {
+    public CallQuota callQuota() {
         return this;
     }
 

@@ -46,7 +46,7 @@ public class AppliedIndexLincheckTest {
         long index = applied.get() + 1;
         waits.incrementAndGet();
         waiting.incrementAndGet((int) index);
-        applied.await(
+        applied.whenReached(
                 index,
                 NEVER,
                 EtcdError.TIMEOUT,

@@ -26,27 +26,35 @@ class CatchUpRetentionTest {
 
     @Test
     void entriesAfterASnapshotAreKeptUntilTheFollowerHasThem() {
-        assertThat(holds.floor(follower(ReplicationState.SNAPSHOT, 10, 500, true), 9_000))
+        assertThat(holds.truncationLimit(follower(ReplicationState.SNAPSHOT, 10, 500, true), 9_000))
                 .isEqualTo(500);
-        assertThat(holds.floor(follower(ReplicationState.SNAPSHOT, 10, 500, false), 20_000))
+        assertThat(
+                        holds.truncationLimit(
+                                follower(ReplicationState.SNAPSHOT, 10, 500, false), 20_000))
                 .isEqualTo(500);
-        assertThat(holds.floor(follower(ReplicationState.PROBE, 700, 0, true), 30_000))
+        assertThat(holds.truncationLimit(follower(ReplicationState.PROBE, 700, 0, true), 30_000))
                 .isEqualTo(700);
-        assertThat(holds.floor(follower(ReplicationState.REPLICATE, 25_000, 0, true), 31_000))
+        assertThat(
+                        holds.truncationLimit(
+                                follower(ReplicationState.REPLICATE, 25_000, 0, true), 31_000))
                 .isEqualTo(25_000);
-        assertThat(holds.floor(follower(ReplicationState.REPLICATE, 32_000, 0, true), 32_000))
+        assertThat(
+                        holds.truncationLimit(
+                                follower(ReplicationState.REPLICATE, 32_000, 0, true), 32_000))
                 .isEqualTo(32_000);
-        assertThat(holds.floor(follower(ReplicationState.REPLICATE, 32_500, 0, true), 40_000))
+        assertThat(
+                        holds.truncationLimit(
+                                follower(ReplicationState.REPLICATE, 32_500, 0, true), 40_000))
                 .isEqualTo(40_000);
     }
 
     @Test
     void entriesAreNotKeptForASilentFollower() {
-        assertThat(holds.floor(follower(ReplicationState.SNAPSHOT, 10, 500, true), 9_000))
+        assertThat(holds.truncationLimit(follower(ReplicationState.SNAPSHOT, 10, 500, true), 9_000))
                 .isEqualTo(500);
         long floor = 0;
         for (int look = 0; look < 20; look++) {
-            floor = holds.floor(follower(ReplicationState.PROBE, 10, 0, false), 9_000);
+            floor = holds.truncationLimit(follower(ReplicationState.PROBE, 10, 0, false), 9_000);
         }
         assertThat(floor).isEqualTo(9_000);
     }
@@ -54,18 +62,18 @@ class CatchUpRetentionTest {
     /** Under many writes, the log is truncated often between two heartbeats. */
     @Test
     void followerIsNotSilentBeforeItCouldAnswer() {
-        assertThat(holds.floor(follower(ReplicationState.SNAPSHOT, 10, 500, true), 9_000))
+        assertThat(holds.truncationLimit(follower(ReplicationState.SNAPSHOT, 10, 500, true), 9_000))
                 .isEqualTo(500);
         var afterQuorumCheck = follower(ReplicationState.REPLICATE, 700, 0, false);
         for (int look = 0; look < 20; look++) {
-            assertThat(holds.floor(afterQuorumCheck, 9_000)).isEqualTo(700);
+            assertThat(holds.truncationLimit(afterQuorumCheck, 9_000)).isEqualTo(700);
         }
     }
 
     @Test
     void entriesAreNotKeptForAFollowerWithoutASnapshot() {
-        assertThat(holds.floor(follower(ReplicationState.REPLICATE, 10, 0, true), 9_000))
+        assertThat(holds.truncationLimit(follower(ReplicationState.REPLICATE, 10, 0, true), 9_000))
                 .isEqualTo(9_000);
-        assertThat(holds.floor(Collections.emptySortedMap(), 9_000)).isEqualTo(9_000);
+        assertThat(holds.truncationLimit(Collections.emptySortedMap(), 9_000)).isEqualTo(9_000);
     }
 }

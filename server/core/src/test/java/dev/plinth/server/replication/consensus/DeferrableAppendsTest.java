@@ -29,7 +29,7 @@ final class DeferrableAppendsTest {
     }
 
     private boolean isUrgent(Message.Builder append) {
-        return deferrable.isUrgent(append.build());
+        return deferrable.recordAndCheckUrgent(append.build());
     }
 
     @BeforeEach
@@ -55,7 +55,7 @@ final class DeferrableAppendsTest {
 
     @Test
     void leaderThatAsksAgainIsAnsweredAtOnce() {
-        deferrable.committed(10);
+        deferrable.recordCommit(10);
         assertThat(isUrgent(append(NEW_COMMIT, answer(10)))).isTrue();
     }
 

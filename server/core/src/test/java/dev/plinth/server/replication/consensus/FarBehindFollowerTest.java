@@ -45,7 +45,7 @@ final class FarBehindFollowerTest {
                 cluster.at(i)
                         .consensus
                         .catchUpFrom(
-                                new TieredStorage.Files(
+                                new TieredStorage.LogFiles(
                                         _ -> {
                                             throw new AssertionError(
                                                     "the memory has what followers lack");

@@ -39,7 +39,7 @@ final class FastFailoverTest {
     private void reportEnded() {
         for (int place = 0; place < 3; place++) {
             if (place != leader) {
-                cluster.at(place).consensus.receiver().ended(OneMember.id(leader));
+                cluster.at(place).consensus.receiver().processEnded(OneMember.id(leader));
             }
         }
         cluster.settle();
@@ -192,7 +192,7 @@ final class FastFailoverTest {
     @Test
     void aLeaderThatIsHeardStays() {
         long term = cluster.at(leader).consensus.raftLoop().status().term();
-        cluster.at(follower).consensus.receiver().ended(OneMember.id(leader));
+        cluster.at(follower).consensus.receiver().processEnded(OneMember.id(leader));
         cluster.pass(30 * OneMember.TICK_NANOS);
         assertThat(cluster.leaderSeenBy(follower)).isEqualTo(leader);
         assertThat(cluster.at(leader).consensus.raftLoop().status().term()).isEqualTo(term);

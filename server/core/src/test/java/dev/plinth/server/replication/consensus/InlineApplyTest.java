@@ -108,12 +108,12 @@ final class InlineApplyTest {
     @Test
     void slowTurnPreventsInlineTurnsUntilItIsPaidFor() {
         commitPuts(1);
-        leader.beforeApplying = () -> leader.stall(InlineApplyLimits.CREDIT_NANOS);
+        leader.beforeApplying = () -> leader.stall(InlineApplyLimits.TOLERANCE_NANOS);
         assertThat(apply.doWorkInline()).isEqualTo(1);
         leader.beforeApplying = () -> {};
         commitPuts(1);
         assertLeftToOwnThread(1);
-        cluster.pass(InlineApplyLimits.TIME_PARTS * InlineApplyLimits.CREDIT_NANOS);
+        cluster.pass(InlineApplyLimits.TIME_SHARE_DIVISOR * InlineApplyLimits.TOLERANCE_NANOS);
         commitPuts(1);
         assertThat(apply.doWorkInline()).isEqualTo(1);
     }

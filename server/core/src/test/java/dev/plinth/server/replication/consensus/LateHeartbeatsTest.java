@@ -15,20 +15,20 @@ class LateHeartbeatsTest {
 
     @Test
     void delayOnPurposeExcusesOneHeartbeat() {
-        heartbeats.sent(2, 0);
-        heartbeats.allow(4 * INTERVAL);
-        heartbeats.sent(2, 6 * INTERVAL);
+        heartbeats.recordSent(2, 0);
+        heartbeats.allowDelay(4 * INTERVAL);
+        heartbeats.recordSent(2, 6 * INTERVAL);
         assertThat(late).isZero();
-        heartbeats.sent(2, 9 * INTERVAL);
+        heartbeats.recordSent(2, 9 * INTERVAL);
         assertThat(late).isOne();
     }
 
     @Test
     void heartbeatsAreLateAfterMoreThanTwoIntervals() {
-        heartbeats.sent(2, 0);
-        heartbeats.sent(2, 2 * INTERVAL);
+        heartbeats.recordSent(2, 0);
+        heartbeats.recordSent(2, 2 * INTERVAL);
         assertThat(late).isZero();
-        heartbeats.sent(2, 4 * INTERVAL + 1);
+        heartbeats.recordSent(2, 4 * INTERVAL + 1);
         assertThat(late).isEqualTo(1);
         assertThat(log.text())
                 .contains("leader failed to send out heartbeat on time")
@@ -38,14 +38,14 @@ class LateHeartbeatsTest {
 
     @Test
     void timeIsTrackedPerMemberAndRestartsWithEachLeadership() {
-        heartbeats.sent(2, 0);
-        heartbeats.sent(3, 5 * INTERVAL);
+        heartbeats.recordSent(2, 0);
+        heartbeats.recordSent(3, 5 * INTERVAL);
         assertThat(late).isZero();
         heartbeats.reset();
-        heartbeats.sent(2, 10 * INTERVAL);
+        heartbeats.recordSent(2, 10 * INTERVAL);
         assertThat(late).isZero();
-        heartbeats.sent(3, 20 * INTERVAL);
-        heartbeats.sent(2, 20 * INTERVAL);
+        heartbeats.recordSent(3, 20 * INTERVAL);
+        heartbeats.recordSent(2, 20 * INTERVAL);
         assertThat(late).isEqualTo(1);
     }
 }

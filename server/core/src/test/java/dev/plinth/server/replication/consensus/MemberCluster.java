@@ -122,7 +122,7 @@ final class MemberCluster implements AutoCloseable {
 
             @Override
             public void setMembers(ClusterView view) {
-                for (long removed : view.removed()) {
+                for (long removed : view.removedIds()) {
                     closeConnections(from, placeOf(removed));
                 }
             }
@@ -152,7 +152,7 @@ final class MemberCluster implements AutoCloseable {
         if (removed == place) {
             wire.removeIf(this::isClosed);
         } else {
-            at(removed).consensus.receiver().removed(OneMember.id(place));
+            at(removed).consensus.receiver().removalReportedBy(OneMember.id(place));
         }
     }
 

@@ -75,7 +75,7 @@ public final class OneMember implements AutoCloseable {
         }
 
         @Override
-        public long leadersTerm() {
+        public long requiredLeaderTerm() {
             return leadersTerm;
         }
 
@@ -204,8 +204,8 @@ public final class OneMember implements AutoCloseable {
                                             () -> CATCH_UP_BYTES,
                                             () -> SPARE_BYTES,
                                             () -> Long.MAX_VALUE,
-                                            /* isExact= */ false)),
-                            new Consensus.Recovered(
+                                            /* forcesCheckpoints= */ false)),
+                            new Consensus.RecoveredLog(
                                     0, 0, log.durableState(), log.durableEntries(), peers),
                             new Consensus.Parts(
                                     membership,
@@ -215,7 +215,7 @@ public final class OneMember implements AutoCloseable {
                                     this::install,
                                     () -> null),
                             hooks(),
-                            new Consensus.Surroundings(clock, new Random(index + 1), quiet));
+                            new Consensus.Environment(clock, new Random(index + 1), quiet));
         } catch (RaftException e) {
             throw new AssertionError(e);
         }

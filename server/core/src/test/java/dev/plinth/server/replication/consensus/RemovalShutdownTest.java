@@ -115,7 +115,7 @@ final class RemovalShutdownTest {
             cluster.addLearner(removed);
             removeUnnoticed(cluster, removed);
             cluster.stop(left);
-            cluster.at(removed).consensus.receiver().removed(MemberCluster.LEARNER);
+            cluster.at(removed).consensus.receiver().removalReportedBy(MemberCluster.LEARNER);
             cluster.pass(4 * ELECTION_NANOS);
             assertThat(cluster.at(removed).hasLeft).isFalse();
             cluster.wire.clear();

@@ -31,7 +31,9 @@ final class ShortTailTest {
         cluster = new MemberCluster(dir, 3);
         leader = cluster.leader();
         withFiles = (leader + 1) % 3;
-        cluster.at(withFiles).consensus.catchUpFrom(new TieredStorage.Files(this::cursor, _ -> {}));
+        cluster.at(withFiles)
+                .consensus
+                .catchUpFrom(new TieredStorage.LogFiles(this::cursor, _ -> {}));
         write(leader, 5, ENTRY_BYTES);
     }
 

@@ -128,7 +128,7 @@ final class StalledLeaderTest {
         // A refused change has no effect, but the status is still published.
         member.consensus
                 .memberChanges()
-                .rejected(
+                .onRejected(
                         1,
                         ConfChange.of(ConfChangeType.ADD_NODE, OTHER),
                         RefusedException.of(EtcdError.TIMEOUT));

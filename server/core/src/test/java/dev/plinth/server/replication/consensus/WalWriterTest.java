@@ -185,7 +185,7 @@ class WalWriterTest {
     void commitIndexIsWrittenWithTheNextEntryOrOnRequest() {
         appendEntries(10, 0);
         writer.doWork();
-        writer.commit(new HardState(1, 2, 10));
+        writer.enqueueCommit(new HardState(1, 2, 10));
         writer.doWork();
         assertThat(log.durableState().commit()).isZero();
         List<Long> durableWhenDone = new ArrayList<>();

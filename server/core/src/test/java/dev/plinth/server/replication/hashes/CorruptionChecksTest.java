@@ -40,7 +40,7 @@ class CorruptionChecksTest {
     private final CorruptionChecks checks =
             new CorruptionChecks(
                     member,
-                    new CorruptionChecks.Keys() {
+                    new CorruptionChecks.LocalHashes() {
                         @Override
                         public HashResult hash(long revision) {
                             return hashes.remove();

@@ -34,7 +34,7 @@ class AutoCompactionTest {
         List<Long> compacted = new ArrayList<>();
         for (int i = 0; i < turns; i++) {
             revision++;
-            compaction.turn();
+            compaction.compactIfDue();
             for (Proposal proposal : member.proposals) {
                 compacted.add(
                         InternalRaftRequest.parseFrom(proposal.entry())
@@ -80,15 +80,15 @@ class AutoCompactionTest {
                 AutoCompaction.byRevision(
                         member, () -> revision, TestClock.ofNanos(() -> now), log, 100);
         revision = 150;
-        compaction.turn();
+        compaction.compactIfDue();
         member.proposals.getFirst().failed(RefusedException.of(EtcdError.TIMEOUT));
-        compaction.turn();
+        compaction.compactIfDue();
         assertThat(member.proposals).hasSize(2);
         member.proposals.getLast().failed(RefusedException.of(EtcdError.COMPACTED));
-        compaction.turn();
+        compaction.compactIfDue();
         assertThat(member.proposals).hasSize(2);
         revision = 151;
-        compaction.turn();
+        compaction.compactIfDue();
         assertThat(member.proposals).hasSize(3);
     }
 
@@ -98,7 +98,7 @@ class AutoCompactionTest {
                 AutoCompaction.byRevision(
                         member, () -> revision, TestClock.ofNanos(() -> now), log, 100);
         revision = 100;
-        compaction.turn();
+        compaction.compactIfDue();
         assertThat(member.proposals).isEmpty();
     }
 }

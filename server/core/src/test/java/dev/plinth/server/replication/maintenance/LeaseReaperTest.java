@@ -56,7 +56,7 @@ class LeaseReaperTest {
                             false,
                             TestClock.ofNanos(() -> 300 * SECOND),
                             QuietLog.create())
-                    .turn();
+                    .processDueLeases();
         }
 
         List<Integer> sizes = new ArrayList<>();

@@ -25,7 +25,7 @@ class MemberPublisherTest {
                     member, "m1", List.of("http://h:2379"), 7_000_000_000L, () -> reports++, log);
 
     private Proposal proposed() {
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
         assertThat(member.proposals).hasSize(1);
         return member.proposals.removeFirst();
     }
@@ -33,7 +33,7 @@ class MemberPublisherTest {
     @Test
     void publishesNameAndUrlsOnceThereIsALeader() throws Exception {
         member.leader = 0;
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
         assertThat(member.proposals).isEmpty();
         member.leader = 1;
         var attributes =
@@ -46,12 +46,12 @@ class MemberPublisherTest {
     @Test
     void reportsOnceWhenPublished() {
         Proposal first = proposed();
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
         assertThat(member.proposals).as("one at a time").isEmpty();
         assertThat(reports).isZero();
         first.applied(DONE);
-        memberPublisher.turn();
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
+        memberPublisher.tryPublish();
         assertThat(reports).isEqualTo(1);
         assertThat(member.proposals).isEmpty();
     }
@@ -67,9 +67,9 @@ class MemberPublisherTest {
                         7_000_000_000L,
                         () -> reports++,
                         log);
-        known.turn();
+        known.tryPublish();
         assertThat(member.proposals).hasSize(1);
-        known.turn();
+        known.tryPublish();
         assertThat(reports).isEqualTo(1);
     }
 
@@ -78,7 +78,7 @@ class MemberPublisherTest {
         proposed().failed(RefusedException.of(EtcdError.TIMEOUT));
         assertThat(reports).isZero();
         proposed().applied(DONE);
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
         assertThat(reports).isEqualTo(1);
     }
 
@@ -86,10 +86,10 @@ class MemberPublisherTest {
     void newClusterIsReadyOnceItHasAVersion() {
         member.clusterVersion = null;
         proposed().applied(DONE);
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
         assertThat(reports).isZero();
         member.clusterVersion = "3.7.0";
-        memberPublisher.turn();
+        memberPublisher.tryPublish();
         assertThat(reports).isEqualTo(1);
     }
 }

@@ -273,7 +273,7 @@ final class OldMessagesTest {
         PeerDialer dialer =
                 new PeerDialer(
                         loops,
-                        new Connector(RouteResolver.DIRECT, Sockets.ofSelector(10_000), null),
+                        new Connector(RouteResolver.DIRECT, Sockets.forNio(10_000), null),
                         null,
                         timeouts);
         PeerContext peerContext =
@@ -287,7 +287,7 @@ final class OldMessagesTest {
                         dialer,
                         new PeerHttp(dialer),
                         new Receiver(),
-                        new SnapshotTransfers(
+                        new SnapshotTransferSettings(
                                 _ -> {
                                     throw new IOException("sends none");
                                 },

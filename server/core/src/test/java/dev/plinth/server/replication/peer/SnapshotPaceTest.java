@@ -19,7 +19,8 @@ class SnapshotPaceTest {
     private long rate(long spareRate, long commitNanos) {
         long sent = 0;
         for (long end = nowNanos + 60 * SECOND; nowNanos < end; sent++) {
-            long nanos = Math.max(SECOND / LINK_RATE, pace.due(MEBI, nowNanos) - nowNanos);
+            long nanos =
+                    Math.max(SECOND / LINK_RATE, pace.nextSendNanos(MEBI, nowNanos) - nowNanos);
             nowNanos += nanos;
             if (commitNanos > 0) {
                 commits.appended(1, 0);

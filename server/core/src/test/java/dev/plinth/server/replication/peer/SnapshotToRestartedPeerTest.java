@@ -179,7 +179,8 @@ final class SnapshotToRestartedPeerTest {
                                 () -> List.of("http://127.0.0.1:1")),
                         new PeerDialer(loops, NioSocketChannel.class, 10_000, null),
                         new Receiver(),
-                        new SnapshotTransfers(SnapshotToRestartedPeerTest::pinned, 0, threads),
+                        new SnapshotTransferSettings(
+                                SnapshotToRestartedPeerTest::pinned, 0, threads),
                         new NetworkMetrics(new Metrics()),
                         new SystemClock(),
                         QUIET);

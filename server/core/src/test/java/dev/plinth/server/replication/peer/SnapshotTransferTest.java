@@ -87,7 +87,7 @@ class SnapshotTransferTest {
                 }
 
                 @Override
-                public Snapshot keep(Snapshot announced) {
+                public Snapshot persist(Snapshot announced) {
                     kept.complete(bytes.toByteArray());
                     return announced;
                 }
@@ -213,7 +213,7 @@ class SnapshotTransferTest {
                 identity(id),
                 dialer(),
                 new Side(),
-                new SnapshotTransfers(
+                new SnapshotTransferSettings(
                         _ -> {
                             throw new IOException("sends none");
                         },
@@ -247,7 +247,7 @@ class SnapshotTransferTest {
                         dialer(),
                         new PeerHttp(dialer()),
                         new Side(),
-                        new SnapshotTransfers(this::pinned, 0, threads),
+                        new SnapshotTransferSettings(this::pinned, 0, threads),
                         new NetworkMetrics(new Metrics()),
                         new SystemClock(),
                         QUIET);

@@ -127,7 +127,7 @@ final class WarmthNoticeTest {
                         new PeerIdentity(id, 9, "3.7.1", WireForm.V3_7, List::of),
                         new PeerDialer(loops, NioSocketChannel.class, 60_000, null),
                         new Deaf(),
-                        new SnapshotTransfers(
+                        new SnapshotTransferSettings(
                                 _ -> {
                                     throw new IOException("sends none");
                                 },
@@ -137,7 +137,7 @@ final class WarmthNoticeTest {
                         // The reader would close a stream that a slow test leaves silent.
                         TestClock.STOPPED,
                         QuietLog.create());
-        made.announce(warmUpState);
+        made.announceWarmUp(warmUpState);
         List<String> urls = List.of("http://127.0.0.1:" + other.getLocalPort());
         made.join(List.of(new ClusterMember(otherId, "m", urls, List.of(), false)));
         return made;

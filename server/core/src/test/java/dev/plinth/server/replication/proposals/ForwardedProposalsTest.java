@@ -48,7 +48,7 @@ final class ForwardedProposalsTest {
         isLogBehind = false;
         assertThat(queue.step(0)).isEqualTo(2);
         assertThat(appended).hasSize(2);
-        assertThat(queue.dropped()).isEqualTo(1);
+        assertThat(queue.droppedEntries()).isEqualTo(1);
     }
 
     @Test
@@ -58,6 +58,6 @@ final class ForwardedProposalsTest {
         isLogBehind = false;
         assertThat(queue.step(MessageReceiver.PROPOSAL_WAIT_NANOS_MAX)).isEqualTo(2);
         assertThat(appended).hasSize(1);
-        assertThat(queue.dropped()).isEqualTo(1);
+        assertThat(queue.droppedEntries()).isEqualTo(1);
     }
 }

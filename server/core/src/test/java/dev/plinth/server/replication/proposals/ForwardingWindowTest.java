@@ -18,25 +18,25 @@ final class ForwardingWindowTest {
 
     ForwardingWindowTest() throws RaftException {
         follower = new RawNode(RaftConfig.of(1, new MemoryStorage(), new Random(1)).build());
-        var _ = window.room(follower, 0);
+        var _ = window.roomBytes(follower, 0);
         window.proposed(1, 60, 0);
         window.proposed(2, 40, 1);
     }
 
     @Test
     void resultsMakeRoom() {
-        assertThat(window.room(follower, 1)).isZero();
+        assertThat(window.roomBytes(follower, 1)).isZero();
         waiting.remove(1L);
-        assertThat(window.room(follower, 1)).isEqualTo(60);
+        assertThat(window.roomBytes(follower, 1)).isEqualTo(60);
     }
 
     @Test
     void lostProposalsStopCountingBeforeTheyTimeOut() {
-        assertThat(window.room(follower, 2_000_000_000L)).isEqualTo(60);
+        assertThat(window.roomBytes(follower, 2_000_000_000L)).isEqualTo(60);
     }
 
     @Test
     void leaderHasNoWindow() throws RaftException {
-        assertThat(window.room(ProposalQueueTest.leader(), 1)).isEqualTo(Long.MAX_VALUE);
+        assertThat(window.roomBytes(ProposalQueueTest.leader(), 1)).isEqualTo(Long.MAX_VALUE);
     }
 }

@@ -59,7 +59,7 @@ final class ProposalQueueTest {
     void proposalsInTheLogMakeRoom() throws RaftException {
         RawNode leader = leader();
         fill();
-        assertThat(queue.append(leader, Long.MAX_VALUE)).isEqualTo(2);
+        assertThat(queue.passToRaft(leader, Long.MAX_VALUE)).isEqualTo(2);
         fill();
     }
 
@@ -69,7 +69,7 @@ final class ProposalQueueTest {
         for (long id = 1; id <= lastId; id++) {
             waiters.fail(id, RefusedException.of(EtcdError.TIMEOUT));
         }
-        queue.forgetLate();
+        queue.dropAbandoned();
         fill();
     }
 }

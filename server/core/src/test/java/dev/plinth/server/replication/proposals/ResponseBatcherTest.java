@@ -32,8 +32,8 @@ class ResponseBatcherTest {
         hold(1, 0);
         hold(2, 0);
         assertThat(responses.isWaiting(1)).isTrue();
-        responses.release();
-        responses.release();
+        responses.releaseHeldResults();
+        responses.releaseHeldResults();
         assertThat(completed).containsExactly(1L, 2L);
     }
 
@@ -64,11 +64,11 @@ class ResponseBatcherTest {
     @Test
     void resultsReleasedFromOutsideDoNotGoOutAgain() {
         hold(1, 0);
-        responses.releaseFromOutside();
+        responses.releaseFromOtherThread();
         assertThat(completed).containsExactly(1L);
         hold(2, 0);
-        responses.release();
-        responses.releaseFromOutside();
+        responses.releaseHeldResults();
+        responses.releaseFromOtherThread();
         assertThat(completed).containsExactly(1L, 2L);
     }
 

@@ -55,7 +55,7 @@ final class ReadIndexRoundsTest {
     }
 
     private void respond(int request) {
-        rounds.confirmed(new ReadState(1, requests.get(request)), TERM, now);
+        rounds.handleResponse(new ReadState(1, requests.get(request)), TERM, now);
     }
 
     private void learnDistance(long roundNanos) {

@@ -114,7 +114,7 @@ class KeptVersionIT {
                 .withDeadlineAfter(30, TimeUnit.SECONDS)
                 .downgrade(
                         DowngradeRequest.newBuilder()
-                                .setActionValue(Upgrades.ACTION)
+                                .setActionValue(Upgrades.UPGRADE_ACTION)
                                 .setVersion(version)
                                 .build())
                 .getVersion();

@@ -10,12 +10,16 @@ class VersionsTest {
     @Test
     void roundReturnsTheLowestVersionOfAllMembers() {
         List<String> releases = List.of("3.7.1", "3.6.14", "3.10.0-rc.1");
-        assertThat(new MemberVersionPoller.Round(2, 0, releases, true).lowest()).isEqualTo("3.6.0");
-        assertThat(new MemberVersionPoller.Round(2, 0, releases, false).lowest()).isNull();
-        assertThat(new MemberVersionPoller.Round(2, 0, releases, true).areAll("3.6.0")).isFalse();
+        assertThat(new MemberVersionPoller.Round(2, 0, releases, true).lowestVersion())
+                .isEqualTo("3.6.0");
+        assertThat(new MemberVersionPoller.Round(2, 0, releases, false).lowestVersion()).isNull();
+        assertThat(new MemberVersionPoller.Round(2, 0, releases, true).allHaveVersion("3.6.0"))
+                .isFalse();
         List<String> down = List.of("3.6.0", "3.6.14");
-        assertThat(new MemberVersionPoller.Round(2, 0, down, true).areAll("3.6.0")).isTrue();
-        assertThat(new MemberVersionPoller.Round(2, 0, down, false).areAll("3.6.0")).isFalse();
+        assertThat(new MemberVersionPoller.Round(2, 0, down, true).allHaveVersion("3.6.0"))
+                .isTrue();
+        assertThat(new MemberVersionPoller.Round(2, 0, down, false).allHaveVersion("3.6.0"))
+                .isFalse();
     }
 
     @Test
@@ -32,7 +36,7 @@ class VersionsTest {
         assertThat(Versions.isRelease("3.7.0-alpha.0")).isTrue();
         assertThat(Versions.isRelease("3.7")).isFalse();
         assertThat(Versions.isRelease("99999999999.1.1")).isFalse();
-        assertThat(Versions.cluster("3.10.4")).isEqualTo("3.10.0");
-        assertThat(Versions.minor("3.7.0")).isEqualTo("3.7");
+        assertThat(Versions.toClusterVersion("3.10.4")).isEqualTo("3.10.0");
+        assertThat(Versions.majorMinor("3.7.0")).isEqualTo("3.7");
     }
 }

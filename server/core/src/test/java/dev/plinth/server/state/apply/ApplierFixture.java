@@ -60,7 +60,7 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
                                 new AlarmStore(backend),
                                 new AuthApplier(auth, () -> true),
                                 this,
-                                new V2Data("write-only", QuietLog.create()),
+                                new V2DataGuard("write-only", QuietLog.create()),
                                 () -> 0),
                         new BackendQuota(-1, () -> 0),
                         new Waiters() {

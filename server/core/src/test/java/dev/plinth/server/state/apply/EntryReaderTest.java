@@ -16,6 +16,6 @@ final class EntryReaderTest {
         assertThat(reader.requestId()).isEqualTo(7);
         assertThat(reader.username()).isEqualTo("a\uDCFF");
         assertThat(reader.authRevision()).isEqualTo(3);
-        assertThat(reader.field()).isEqualTo(InternalRaftRequest.PUT_FIELD_NUMBER);
+        assertThat(reader.requestField()).isEqualTo(InternalRaftRequest.PUT_FIELD_NUMBER);
     }
 }

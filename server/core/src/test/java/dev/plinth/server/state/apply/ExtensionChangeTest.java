@@ -63,7 +63,7 @@ class ExtensionChangeTest {
 
     @Test
     void itsRefusalReachesTheProposer() {
-        RefusedException refusal = RefusedException.unmapped("no");
+        RefusedException refusal = RefusedException.withUnknownStatus("no");
         member.applier.extendWith(_ -> {
             throw refusal;
         });

@@ -142,9 +142,9 @@ class OperationMetricsTest {
 
     @Test
     void revokingALeaseDeletesItsKeysInOneStep() {
-        operations.revoke(1);
+        operations.recordRevoke(1);
         assertThat(counts()).isEqualTo("0 0 1 0");
-        operations.revoke(2);
+        operations.recordRevoke(2);
         assertThat(counts()).isEqualTo("0 0 3 1");
     }
 

@@ -42,7 +42,7 @@ final class StoredPairsTest {
         KeyValue pair;
         try (ApplierFixture member = new ApplierFixture(folder);
                 ReadView view = member.store.read()) {
-            pair = StoredPairs.message(view.range(RangeQuery.ofKey(KEY)), 0);
+            pair = StoredPairs.decodePair(view.range(RangeQuery.ofKey(KEY)), 0);
         }
         assertThat(pair)
                 .isEqualTo(
@@ -63,9 +63,9 @@ final class StoredPairsTest {
                 ReadView view = member.store.read()) {
             RangeResult result = view.range(RangeQuery.ofKey(KEY));
             // The first call loads classes.
-            var _ = StoredPairs.message(result, 0);
+            var _ = StoredPairs.decodePair(result, 0);
             long before = threads.getCurrentThreadAllocatedBytes();
-            KeyValue pair = StoredPairs.message(result, 0);
+            KeyValue pair = StoredPairs.decodePair(result, 0);
             long allocated = threads.getCurrentThreadAllocatedBytes() - before;
             assertThat(pair.getValue().size()).isEqualTo(LARGE);
             assertThat(allocated).isLessThan(LARGE + LARGE / 10);

@@ -19,10 +19,10 @@ final class AuthStateTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
     private static AuthState atRevision(long revision) {
-        TreeMap<String, User> users = new TreeMap<>(AuthState.NAMES);
+        TreeMap<String, User> users = new TreeMap<>(AuthState.NAME_ORDER);
         users.put("root", User.newBuilder().addRoles("root").build());
         users.put("ann", User.getDefaultInstance());
-        return new AuthState(true, revision, users, new TreeMap<>(AuthState.NAMES));
+        return new AuthState(true, revision, users, new TreeMap<>(AuthState.NAME_ORDER));
     }
 
     private static void assertRefused(RefusedException refused, EtcdError error) {

@@ -89,7 +89,7 @@ class JwtTokensTest {
 
     private JwtTokens tokens(String options) throws JwtException {
         return JwtOptions.parse(options)
-                .tokens(
+                .createTokens(
                         path -> {
                             byte[] file = files.get(path);
                             if (file == null) {
@@ -107,8 +107,8 @@ class JwtTokensTest {
         writeKeys(method);
         JwtTokens tokens = tokens(",priv-key=priv,sign-method=" + method);
         String token = tokens.complete("", "alice", 7);
-        assertThat(tokens.caller(token, 9)).isEqualTo(new Caller("alice", 7));
-        assertThat(tokens.index(token)).isZero();
+        assertThat(tokens.callerOf(token, 9)).isEqualTo(new Caller("alice", 7));
+        assertThat(tokens.requiredIndex(token)).isZero();
 
         int point = token.lastIndexOf('.');
         String otherClaims =
@@ -126,7 +126,7 @@ class JwtTokensTest {
     }
 
     private static void assertInvalid(Tokens tokens, String token) {
-        assertThatThrownBy(() -> tokens.caller(token, 1))
+        assertThatThrownBy(() -> tokens.callerOf(token, 1))
                 .isInstanceOf(RefusedException.class)
                 .hasMessage("INVALID_AUTH_TOKEN");
     }
@@ -137,7 +137,7 @@ class JwtTokensTest {
         writeKeys(method);
         String token = tokens(",priv-key=priv,sign-method=" + method).complete("", "bob", 1);
         JwtTokens verifier = tokens(",pub-key=pub,sign-method=" + method);
-        assertThat(verifier.caller(token, 1).user()).isEqualTo("bob");
+        assertThat(verifier.callerOf(token, 1).user()).isEqualTo("bob");
         assertThatThrownBy(() -> verifier.complete("", "bob", 1))
                 .hasMessage("auth: token signing attempted with verify-only key");
     }
@@ -169,7 +169,7 @@ class JwtTokensTest {
         files.put("priv", "short".getBytes(UTF_8));
         JwtTokens tokens = tokens(",priv-key=priv,sign-method=HS256");
         String claims = "{\"username\":\"u\",\"revision\":2,";
-        assertThat(tokens.caller(signedByHand("256", claims + "\"nbf\":1700000000}"), 1))
+        assertThat(tokens.callerOf(signedByHand("256", claims + "\"nbf\":1700000000}"), 1))
                 .isEqualTo(new Caller("u", 2));
         assertInvalid(tokens, signedByHand("256", claims + "\"nbf\":1700000001}"));
         assertInvalid(tokens, signedByHand("256", claims + "\"exp\":1700000000}"));
@@ -183,7 +183,7 @@ class JwtTokensTest {
         JwtTokens tokens = tokens(",priv-key=priv,sign-method=HS256,ttl=10");
         String token = tokens.complete("", "alice", 1);
         nowMillis.addAndGet(9_000);
-        assertThat(tokens.caller(token, 1).user()).isEqualTo("alice");
+        assertThat(tokens.callerOf(token, 1).user()).isEqualTo("alice");
         nowMillis.addAndGet(2_000);
         assertInvalid(tokens, token);
     }
@@ -269,7 +269,7 @@ class JwtTokensTest {
                             .getBytes(UTF_8));
             files.put("pub", pem("PUBLIC KEY", pair.getPublic()));
             JwtTokens tokens = tokens(",priv-key=old,pub-key=pub,sign-method=" + method);
-            assertThat(tokens.caller(tokens.complete("", "u", 3), 3).authRevision()).isEqualTo(3);
+            assertThat(tokens.callerOf(tokens.complete("", "u", 3), 3).authRevision()).isEqualTo(3);
         }
     }
 

@@ -51,7 +51,7 @@ final class KeyRangesTest {
         assertThat(
                         wanted.contains("-")
                                 ? ranges.covers(range(wanted))
-                                : ranges.holds(ByteString.copyFromUtf8(wanted)))
+                                : ranges.contains(ByteString.copyFromUtf8(wanted)))
                 .isEqualTo(covered);
     }
 }

@@ -154,8 +154,8 @@ final class RawNamesTest {
     @Test
     void namesAreSortedByTheirBytes() {
         byte[] broken = HEX.parseHex("80");
-        assertThat(AuthState.NAMES.compare(AuthNames.decode(broken, 0, 1), "é")).isNegative();
-        assertThat(AuthState.NAMES.compare("\uFFFD", "😀")).isNegative();
+        assertThat(AuthState.NAME_ORDER.compare(AuthNames.decode(broken, 0, 1), "é")).isNegative();
+        assertThat(AuthState.NAME_ORDER.compare("\uFFFD", "😀")).isNegative();
     }
 
     @Test

@@ -15,7 +15,8 @@ final class SimpleTokensTest {
     @Test
     void tokenIsKnownFromTheLoginsEntryOn() {
         long login = 8;
-        assertThat(tokens.index(tokens.assign("letters", "alice", login - 1))).isEqualTo(login);
+        assertThat(tokens.requiredIndex(tokens.assign("letters", "alice", login - 1)))
+                .isEqualTo(login);
     }
 
     @ParameterizedTest
@@ -28,6 +29,6 @@ final class SimpleTokensTest {
                 "a.18446744073709551615"
             })
     void otherTextsAreNoTokens(String text) {
-        assertThat(tokens.index(text)).isNegative();
+        assertThat(tokens.requiredIndex(text)).isNegative();
     }
 }

@@ -20,7 +20,7 @@ class MemberVersionTest {
     @Test
     void clusterWithoutAVersionGetsTheNewest() {
         assertThat(version.current()).isEqualTo(V3_7);
-        version.caughtUp();
+        version.markCaughtUp();
         assertThat(at("3.0.0")).isEqualTo(V3_7);
         // One of the founders is an older etcd.
         assertThat(at("3.5.0")).isEqualTo(V3_5);
@@ -29,7 +29,7 @@ class MemberVersionTest {
     @Test
     void memberKeepsTheClustersVersionAndFollowsItUp() {
         assertThat(at("3.4.0")).isEqualTo(V3_5);
-        version.caughtUp();
+        version.markCaughtUp();
         assertThat(at("3.5.0")).isEqualTo(V3_5);
         assertThat(at("3.6.0")).isEqualTo(V3_6);
         assertThat(at("3.7.0")).isEqualTo(V3_7);
@@ -48,7 +48,7 @@ class MemberVersionTest {
     void memberThatStartsDuringADowngradeNeitherCompletesItNorBlocksItsCancellation() {
         view = view.withDowngrade("3.6.0");
         assertThat(at("3.6.0")).isEqualTo(V3_7);
-        version.caughtUp();
+        version.markCaughtUp();
         view = view.withDowngrade(null);
         assertThat(version.current()).isEqualTo(V3_7);
     }
@@ -56,21 +56,21 @@ class MemberVersionTest {
     @Test
     void onlyADowngradeThatTheMemberLivesThroughIsRemembered() {
         view = view.withVersion("3.6.0").withDowngrade("3.5.0");
-        assertThat(version.beforeDowngrade()).isNull();
+        assertThat(version.versionIfDowngrading()).isNull();
         view = view.withDowngrade(null).withVersion("3.7.0");
-        version.caughtUp();
-        assertThat(version.beforeDowngrade()).isNull();
+        version.markCaughtUp();
+        assertThat(version.versionIfDowngrading()).isNull();
         view = view.withDowngrade("3.6.0").withVersion("3.6.0");
-        assertThat(version.beforeDowngrade()).isEqualTo(V3_7);
+        assertThat(version.versionIfDowngrading()).isEqualTo(V3_7);
     }
 
     @Test
     void downgradeBelowTheOldestVersionDoesNotRaiseIt() {
         assertThat(at("3.5.0")).isEqualTo(V3_5);
-        version.caughtUp();
+        version.markCaughtUp();
         view = view.withDowngrade("3.4.0");
         assertThat(at("3.4.0")).isEqualTo(V3_5);
-        assertThat(version.beforeDowngrade()).isEqualTo(V3_5);
+        assertThat(version.versionIfDowngrading()).isEqualTo(V3_5);
         view = view.withDowngrade(null);
         assertThat(version.current()).isEqualTo(V3_5);
     }

@@ -89,7 +89,7 @@ class ReceivedSnapshotsTest {
         IncomingDatabase incoming = received.begin(snapshot.metadata());
         try {
             incoming.write(ByteBuffer.wrap(database));
-            return incoming.keep(snapshot);
+            return incoming.persist(snapshot);
         } catch (IOException e) {
             incoming.discard();
             throw e;

@@ -10,7 +10,7 @@ public final class DamagedReads {
     private DamagedReads() {}
 
     public static void meet(PageDamage damage, long page) {
-        damage.found(
+        damage.record(
                 new DamagedPage(
                         new DatabaseException.Corrupted(Path.of("db"), page, "wrong checksum"),
                         List.of()));

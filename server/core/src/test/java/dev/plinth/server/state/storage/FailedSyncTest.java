@@ -38,10 +38,10 @@ class FailedSyncTest {
             for (int seed = 0; seed < SEEDS; seed++) {
                 failToSet(kind);
                 new RejoinMark(disk, dir()).set(true, "other reason");
-                boolean wantedVote = new RejoinMark(disk, dir()).wantsVote();
+                boolean wantedVote = new RejoinMark(disk, dir()).wasVoter();
                 disk = disk.crash(seed);
                 assertThat(new RejoinMark(disk, dir()).isSet()).isTrue();
-                assertThat(new RejoinMark(disk, dir()).wantsVote()).isEqualTo(wantedVote);
+                assertThat(new RejoinMark(disk, dir()).wasVoter()).isEqualTo(wantedVote);
             }
         }
     }

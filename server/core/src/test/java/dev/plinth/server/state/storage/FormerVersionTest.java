@@ -33,7 +33,7 @@ class FormerVersionTest {
         Path file = dir.member().resolve("downgraded-from");
         disk.putDurableFile(file, (former + "\n").getBytes(StandardCharsets.UTF_8));
 
-        assertThat(new FormerVersion(disk, dir, log).restore(stored)).isEqualTo(expected);
+        assertThat(new FormerVersion(disk, dir, log).readOrClear(stored)).isEqualTo(expected);
         assertThat(disk.exists(file)).isEqualTo(expected != null);
     }
 }

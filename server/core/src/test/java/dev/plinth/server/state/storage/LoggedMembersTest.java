@@ -31,21 +31,27 @@ class LoggedMembersTest {
 
     @Test
     void aNewMemberMayStopBeforeItHasAppliedItsOwnAddition() throws RaftDecodeException {
-        assertThat(LoggedMembers.upTo(2, SnapshotMark.START, LOG).precede(OWNER, Set.of(1L, 2L)))
+        assertThat(
+                        LoggedMembers.upTo(2, SnapshotMark.START, LOG)
+                                .isDatabaseFromBeforeJoin(OWNER, Set.of(1L, 2L)))
                 .isTrue();
-        assertThat(snapshotOf(1L, 2L).precede(OWNER, Set.of(1L, 2L))).isTrue();
+        assertThat(snapshotOf(1L, 2L).isDatabaseFromBeforeJoin(OWNER, Set.of(1L, 2L))).isTrue();
     }
 
     @Test
     void afterThatTheDatabaseMustKnowIt() throws RaftDecodeException {
-        assertThat(LoggedMembers.upTo(3, SnapshotMark.START, LOG).precede(OWNER, Set.of(1L, 2L)))
+        assertThat(
+                        LoggedMembers.upTo(3, SnapshotMark.START, LOG)
+                                .isDatabaseFromBeforeJoin(OWNER, Set.of(1L, 2L)))
                 .isFalse();
-        assertThat(snapshotOf(1L, OWNER).precede(OWNER, Set.of(1L))).isFalse();
+        assertThat(snapshotOf(1L, OWNER).isDatabaseFromBeforeJoin(OWNER, Set.of(1L))).isFalse();
     }
 
     @Test
     void aDatabaseOfAnotherClusterNeverFits() throws RaftDecodeException {
-        assertThat(LoggedMembers.upTo(2, SnapshotMark.START, LOG).precede(OWNER, Set.of(7L)))
+        assertThat(
+                        LoggedMembers.upTo(2, SnapshotMark.START, LOG)
+                                .isDatabaseFromBeforeJoin(OWNER, Set.of(7L)))
                 .isFalse();
     }
 }

@@ -105,7 +105,7 @@ final class StateReplacementTest {
                             opener,
                             received,
                             DATABASE,
-                            new StateReplacement.Readers(
+                            new StateReplacement.Dependents(
                                     lessor,
                                     store,
                                     new AlarmStore(old),

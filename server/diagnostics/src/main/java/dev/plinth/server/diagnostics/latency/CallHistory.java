@@ -15,8 +15,9 @@ import java.util.function.ToLongFunction;
 /**
  * Keeps the durations of the last ten minutes' calls and the causes of the slow ones, and makes a
  * {@link SlowCallReport} from them. The data is kept in slices of five seconds, each of a bounded
- * size. A {@link Verdict} describes one slow call, and its weight says for how many calls it
- * stands. Not thread-safe.
+ * size. A {@link Verdict} describes one slow call, and its <em>weight</em> is the number of similar
+ * calls that it represents. An {@link Activity} is other work that may have delayed calls, such as
+ * a compaction. Not thread-safe.
  */
 @SuppressWarnings("EnumOrdinal") // only indexes arrays in memory
 final class CallHistory {
@@ -27,28 +28,30 @@ final class CallHistory {
     private static final double REPORTED_SHARE = 0.01;
 
     /**
-     * A row of the report mentions an activity if its share of the row's calls is at least this
-     * much above its share of the time.
+     * A row of the report mentions an activity only if it overlapped the row's calls more often
+     * than chance explains. For example, an activity that covers 10 % of the time must have
+     * overlapped at least 35 % of the calls.
      */
-    private static final double MENTIONED_SHARE = 0.25;
+    private static final double EXCESS_SHARE_MIN = 0.25;
 
     private static final double NANOS_PER_MILLI = 1e6;
 
     private static final class Slice {
         final long beginNanos;
         long endNanos;
-        final Durations durations = new Durations();
+        final DurationHistogram durations = new DurationHistogram();
         final List<Verdict> verdicts = new ArrayList<>();
 
         /** The total length of the periods in which there were calls. */
-        long busyNanos;
+        long nanosWithCalls;
 
         /**
-         * For each {@link Activity}, the part of the busy time in which a call would have met it.
+         * For each {@link Activity}, the part of {@link #nanosWithCalls} in which a call would have
+         * overlapped it.
          */
-        final long[] presentNanos = new long[Activity.values().length];
+        final long[] exposedNanos = new long[Activity.values().length];
 
-        /** For each {@link Activity}, how long it ran during the busy time. */
+        /** For each {@link Activity}, how long it ran during {@link #nanosWithCalls}. */
         final long[] activeNanos = new long[Activity.values().length];
 
         Slice(long beginNanos) {
@@ -56,7 +59,7 @@ final class CallHistory {
         }
 
         double shareOfTime(Activity activity) {
-            return presentNanos[activity.ordinal()] / (double) Math.max(1, busyNanos);
+            return exposedNanos[activity.ordinal()] / (double) Math.max(1, nanosWithCalls);
         }
     }
 
@@ -68,7 +71,12 @@ final class CallHistory {
     }
 
     /** Adds the calls that have ended in a period. */
-    void add(long fromNanos, long toNanos, Durations all, List<Verdict> slow, Overlaps overlaps) {
+    void add(
+            long fromNanos,
+            long toNanos,
+            DurationHistogram all,
+            List<Verdict> slow,
+            Overlaps overlaps) {
         if (slices.isEmpty() || fromNanos - slices.getLast().beginNanos >= SLICE_NANOS) {
             slices.addLast(new Slice(fromNanos));
         }
@@ -80,19 +88,19 @@ final class CallHistory {
         slice.durations.add(all);
         slice.verdicts.addAll(slow);
         if (slice.verdicts.size() > VERDICTS_PER_SLICE_MAX) {
-            thin(slice.verdicts);
+            mergeDownToLimit(slice.verdicts);
         }
         slice.endNanos = toNanos;
-        slice.busyNanos += toNanos - fromNanos;
+        slice.nanosWithCalls += toNanos - fromNanos;
         for (Activity activity : Activity.values()) {
             int at = activity.ordinal();
-            slice.presentNanos[at] += overlaps.presentNanos(activity, fromNanos, toNanos);
-            slice.activeNanos[at] += overlaps.nanos(activity, fromNanos, toNanos);
+            slice.exposedNanos[at] += overlaps.coveredNanos(activity, fromNanos, toNanos);
+            slice.activeNanos[at] += overlaps.activeNanos(activity, fromNanos, toNanos);
         }
     }
 
     /** Merges verdicts in the list until it is within the limit of a slice. */
-    private static void thin(List<Verdict> verdicts) {
+    private static void mergeDownToLimit(List<Verdict> verdicts) {
         verdicts.sort(Comparator.comparing(Verdict::cause).thenComparingLong(Verdict::nanos));
         while (verdicts.size() > VERDICTS_PER_SLICE_MAX) {
             mergeTwo(verdicts);
@@ -107,13 +115,17 @@ final class CallHistory {
         int best = 0;
         double leastLoss = Double.MAX_VALUE;
         for (int i = 0; i + 1 < verdicts.size(); i++) {
-            Verdict a = verdicts.get(i);
-            Verdict b = verdicts.get(i + 1);
-            // A merge also loses the activities of one call, so it costs more if they differ. The
-            // cost grows with the duration, which keeps the longest calls apart.
-            long penalty = b.nanos() / (a.meanwhile().equals(b.meanwhile()) ? 64 : 4);
-            double loss = (double) (b.nanos() - a.nanos() + penalty) * (a.weight() + b.weight());
-            if (a.cause() == b.cause() && loss < leastLoss) {
+            Verdict shorter = verdicts.get(i);
+            Verdict longer = verdicts.get(i + 1);
+            // The penalty grows with the duration, so that the longest calls are merged last. It is
+            // higher if the calls overlapped different activities, because a merge keeps only one
+            // call's.
+            long penalty =
+                    longer.nanos() / (shorter.overlapping().equals(longer.overlapping()) ? 64 : 4);
+            double loss =
+                    (double) (longer.nanos() - shorter.nanos() + penalty)
+                            * (shorter.weight() + longer.weight());
+            if (shorter.cause() == longer.cause() && loss < leastLoss) {
                 best = i;
                 leastLoss = loss;
             }
@@ -136,30 +148,32 @@ final class CallHistory {
                 beginNanos = Math.min(beginNanos, slice.beginNanos);
                 sum.durations.add(slice.durations);
                 sum.verdicts.addAll(slice.verdicts);
-                sum.busyNanos += slice.busyNanos;
-                for (int i = 0; i < sum.presentNanos.length; i++) {
-                    sum.presentNanos[i] += slice.presentNanos[i];
+                sum.nanosWithCalls += slice.nanosWithCalls;
+                for (int i = 0; i < sum.exposedNanos.length; i++) {
+                    sum.exposedNanos[i] += slice.exposedNanos[i];
                     sum.activeNanos[i] += slice.activeNanos[i];
                 }
             }
         }
-        long p99 = sum.durations.slowestNanos(REPORTED_SHARE);
+        long p99 = sum.durations.tailThresholdNanos(REPORTED_SHARE);
         sum.verdicts.sort(Comparator.comparingLong(Verdict::nanos).reversed());
         List<Verdict> slowest = new ArrayList<>();
         // Take the longest verdicts until their weights add up to the reported share of all calls.
-        double left = REPORTED_SHARE * sum.durations.count();
+        double weightLeft = REPORTED_SHARE * sum.durations.count();
         for (Verdict verdict : sum.verdicts) {
-            if (left > 0 && verdict.nanos() >= p99) {
-                slowest.add(verdict.withWeight((int) Math.min(verdict.weight(), Math.ceil(left))));
-                left -= verdict.weight();
+            if (weightLeft > 0 && verdict.nanos() >= p99) {
+                slowest.add(
+                        verdict.withWeight(
+                                (int) Math.min(verdict.weight(), Math.ceil(weightLeft))));
+                weightLeft -= verdict.weight();
             }
         }
         return new SlowCallReport(
                 TimeUnit.NANOSECONDS.toSeconds(nowNanos - beginNanos),
                 Math.round(sum.durations.count()),
-                sum.durations.slowestNanos(/* share= */ 0.5) / NANOS_PER_MILLI,
+                sum.durations.tailThresholdNanos(/* share= */ 0.5) / NANOS_PER_MILLI,
                 p99 / NANOS_PER_MILLI,
-                sum.durations.slowestNanos(/* share= */ 0) / NANOS_PER_MILLI,
+                sum.durations.tailThresholdNanos(/* share= */ 0) / NANOS_PER_MILLI,
                 slowest.size(),
                 causes(slowest, sum),
                 overlaps(slowest, sum));
@@ -175,9 +189,10 @@ final class CallHistory {
             }
             List<Share> meanwhile = new ArrayList<>();
             for (Activity activity : Activity.values()) {
-                if (share(callsWithCause, activity) - sum.shareOfTime(activity)
-                        >= MENTIONED_SHARE) {
-                    meanwhile.add(new Share(activity.text, share(callsWithCause, activity)));
+                if (overlappedShare(callsWithCause, activity) - sum.shareOfTime(activity)
+                        >= EXCESS_SHARE_MIN) {
+                    meanwhile.add(
+                            new Share(activity.text, overlappedShare(callsWithCause, activity)));
                 }
             }
             rows.add(
@@ -195,27 +210,27 @@ final class CallHistory {
 
     private static List<Overlap> overlaps(List<Verdict> slowest, Slice sum) {
         List<Overlap> rows = new ArrayList<>();
-        double busyNanos = (double) Math.max(1, sum.busyNanos);
+        double nanosWithCalls = (double) Math.max(1, sum.nanosWithCalls);
         for (Activity activity : Activity.values()) {
-            if (sum.activeNanos[activity.ordinal()] > 0 || share(slowest, activity) > 0) {
+            if (sum.activeNanos[activity.ordinal()] > 0 || overlappedShare(slowest, activity) > 0) {
                 rows.add(
                         new Overlap(
                                 activity.text,
-                                share(slowest, activity),
+                                overlappedShare(slowest, activity),
                                 sum.shareOfTime(activity),
-                                1000 * (sum.activeNanos[activity.ordinal()] / busyNanos),
+                                1000 * (sum.activeNanos[activity.ordinal()] / nanosWithCalls),
                                 activity.isSampled));
             }
         }
-        // The activity whose share of the slow calls is furthest above its share of the time comes
-        // first.
+        // Sort by how much more often than by chance each activity overlapped the slow calls,
+        // highest first.
         rows.sort(Comparator.comparingDouble(row -> row.shareOfTime() - row.share()));
         return rows;
     }
 
     /** Returns the share of the calls, by weight, that the activity overlapped. */
-    private static double share(List<Verdict> calls, Activity activity) {
-        return weight(calls.stream().filter(call -> call.meanwhile().contains(activity)).toList())
+    private static double overlappedShare(List<Verdict> calls, Activity activity) {
+        return weight(calls.stream().filter(call -> call.overlapping().contains(activity)).toList())
                 / Math.max(1, weight(calls));
     }
 
@@ -224,10 +239,10 @@ final class CallHistory {
     }
 
     private static double medianMillis(List<Verdict> calls, ToLongFunction<Verdict> nanos) {
-        double left = weight(calls) / 2;
+        double weightLeft = weight(calls) / 2;
         for (Verdict call : calls.stream().sorted(Comparator.comparingLong(nanos)).toList()) {
-            left -= call.weight();
-            if (left <= 0) {
+            weightLeft -= call.weight();
+            if (weightLeft <= 0) {
                 return nanos.applyAsLong(call) / NANOS_PER_MILLI;
             }
         }

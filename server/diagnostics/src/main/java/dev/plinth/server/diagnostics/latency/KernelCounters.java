@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Reads how long Linux has kept this process from running, and how long its compilers ran. The
+ * Reads how long Linux has kept this process from running, and how long the JIT compilers ran. The
  * counters are in about a dozen small files below {@code /proc} and {@code /sys}. A counter that
  * cannot be read counts as 0. Not thread-safe.
  */
@@ -31,8 +31,8 @@ final class KernelCounters {
     private static final int STEAL_COLUMN = 7;
 
     /**
-     * A time counter in a file. It is the word number {@code column}, counted from 0, after the
-     * first {@code label}. With an empty label, the words are counted from the start of the file.
+     * A time counter in a file. To find it, skip to the end of the first {@code label}, and then
+     * skip {@code column} words. With an empty label, begin at the start of the file.
      */
     private static final class Counter {
         final Activity activity;
@@ -66,7 +66,7 @@ final class KernelCounters {
     }
 
     /** Looks for new threads and CPU limits, whose counters are read from then on. */
-    void search() {
+    void discoverCounters() {
         Path tasksFolder = root.resolve("proc/self/task");
         String[] ids = tasksFolder.toFile().list();
         Set<String> threads = ids == null ? Set.of() : Set.copyOf(List.of(ids));
@@ -85,9 +85,9 @@ final class KernelCounters {
         for (String line : readHead(root.resolve("proc/self/cgroup").toFile()).split("\n", -1)) {
             String[] parts = line.split(":", 3);
             if (parts.length == 3 && parts[1].isEmpty()) {
-                addLimits(root.resolve("sys/fs/cgroup"), parts[2]);
+                addThrottlingCounters(root.resolve("sys/fs/cgroup"), parts[2]);
             } else if (parts.length == 3 && List.of(parts[1].split(",", -1)).contains("cpu")) {
-                addLimits(root.resolve("sys/fs/cgroup/cpu"), parts[2]);
+                addThrottlingCounters(root.resolve("sys/fs/cgroup/cpu"), parts[2]);
             }
         }
         Path stat = root.resolve("proc/stat");
@@ -115,7 +115,8 @@ final class KernelCounters {
 
     private void addThread(Path thread) {
         String name = readHead(thread.resolve("comm").toFile());
-        // This file has the time on a core, and then the time in the queue for one.
+        // This file has two times: how long the thread has run, and how long it has waited for a
+        // core.
         Path times = thread.resolve("schedstat");
         if (startsWithAny(name, REQUEST_THREADS)) {
             counters.put(
@@ -148,10 +149,10 @@ final class KernelCounters {
     }
 
     /**
-     * Adds a counter for each cgroup from this one upwards that has a CPU limit. A parent may have
-     * the limit, and a container often sees its own group at the top.
+     * Adds a counter for this cgroup and for each ancestor, if it has a CPU limit. The limit may be
+     * set on a parent, and a container often sees its own cgroup as the root.
      */
-    private void addLimits(Path top, String group) {
+    private void addThrottlingCounters(Path top, String group) {
         for (Path at = Path.of(top + group).normalize();
                 at != null && at.startsWith(top);
                 at = at.getParent()) {
@@ -191,7 +192,7 @@ final class KernelCounters {
      * Reads all counters, and returns for each activity by how many nanoseconds its counters have
      * grown since this method last ran.
      */
-    Map<Activity, Long> growth() {
+    Map<Activity, Long> readGrowthNanos() {
         Map<Activity, Long> sums = new EnumMap<>(Activity.class);
         for (Counter counter : counters.values()) {
             long now = parseNumber(readHead(counter.file), counter.label, counter.column);

@@ -15,9 +15,9 @@ import java.util.StringJoiner;
 
 /**
  * Finds which background activities, such as a garbage collection or a checkpoint, overlapped a
- * slow call, and decides on the call's cause. That is usually its longest stage. An overlap is no
- * proof, so an activity only becomes the cause if it stops all threads, and lasted for a third of
- * the call. Any thread may use this class.
+ * slow call, and decides on the call's cause. The cause is usually the call's longest stage, such
+ * as the sync of the log. An overlap is no proof, so an activity only becomes the cause if it stops
+ * all threads, and lasted for more than a third of the call. Any thread may use this class.
  *
  * <p>Each activity has a <em>track</em>, a ring of its recent time spans. For a <em>sampled</em>
  * activity, only its total time between two readings of a counter is known.
@@ -28,12 +28,13 @@ final class Overlaps {
      *
      * @param nanos the duration of the call
      * @param causeNanos the part of the duration that the cause accounts for
-     * @param meanwhile the activities that overlapped the call
-     * @param weight for how many calls this one stands, since not every slow call is kept
+     * @param overlapping the activities that overlapped the call
+     * @param weight the number of calls that this one represents, since not every slow call is kept
      */
-    record Verdict(long nanos, Cause cause, long causeNanos, Set<Activity> meanwhile, int weight) {
+    record Verdict(
+            long nanos, Cause cause, long causeNanos, Set<Activity> overlapping, int weight) {
         Verdict withWeight(int newWeight) {
-            return new Verdict(nanos, cause, causeNanos, meanwhile, newWeight);
+            return new Verdict(nanos, cause, causeNanos, overlapping, newWeight);
         }
     }
 
@@ -50,7 +51,7 @@ final class Overlaps {
     private static final int SAMPLE_DIVISOR = 50;
 
     /** A timer that is this late shows a stall, which may have begun before the timer was due. */
-    private static final long STALL_NANOS = 50_000_000;
+    private static final long LONG_STALL_NANOS = 50_000_000;
 
     /** A track that this class creates has room for about 2^8 spans. */
     private static final int TRACK_BITS = 8;
@@ -58,18 +59,18 @@ final class Overlaps {
     private final Map<Activity, SpanRing> tracks = new EnumMap<>(Activity.class);
 
     /**
-     * The delays of {@link SlowCallRecord#turn}, which a timer runs once a second. They show
-     * stalls, as {@link Timeline#lateTicks} does. They are needed because the only member of a
-     * cluster records no late ticks.
+     * The delays of {@link SlowCallAnalyzer#runTurn}, which a timer runs once a second. They show
+     * stalls, as {@link Timeline#lateTicks} does. They are needed because a single-member cluster
+     * records no late ticks.
      */
     final SpanRing lateTurns = new SpanRing(TRACK_BITS);
 
-    Overlaps(Timeline line) {
-        tracks.put(Activity.STALL, line.lateTicks());
-        tracks.put(Activity.CHECKPOINT, line.checkpoints());
-        tracks.put(Activity.FLUSH, line.flushes());
-        tracks.put(Activity.FILLING, line.filling());
-        tracks.put(Activity.COMPACTION, line.compaction());
+    Overlaps(Timeline timeline) {
+        tracks.put(Activity.STALL, timeline.lateTicks());
+        tracks.put(Activity.CHECKPOINT, timeline.checkpoints());
+        tracks.put(Activity.FLUSH, timeline.flushes());
+        tracks.put(Activity.FILLING, timeline.filling());
+        tracks.put(Activity.COMPACTION, timeline.compaction());
         for (Activity activity : Activity.values()) {
             tracks.putIfAbsent(activity, new SpanRing(TRACK_BITS));
         }
@@ -87,14 +88,13 @@ final class Overlaps {
      * Returns how long an activity ran in a period. If it is sampled, every interval that overlaps
      * the period counts in full.
      */
-    long nanos(Activity activity, long fromNanos, long toNanos) {
+    long activeNanos(Activity activity, long fromNanos, long toNanos) {
         if (!activity.isSampled) {
             long nanos = track(activity).nanosWithin(fromNanos, toNanos);
             if (activity != Activity.STALL) {
                 return nanos;
             }
-            // The span of a turn begins as soon as the turn is due, so ignore the ordinary short
-            // delays.
+            // lateTurns records even the ordinary short delays of the timer, so ignore those.
             long late = lateTurns.nanosWithin(fromNanos, toNanos);
             return Math.max(nanos, late < Timeline.LATE_NANOS ? 0 : late);
         }
@@ -106,12 +106,13 @@ final class Overlaps {
     }
 
     /**
-     * Returns for how much of a period a call would have met an activity. A sampled activity counts
-     * as present during the whole of each interval in which it was significant.
+     * Returns how much of a period the activity's spans cover. For a sampled activity, this differs
+     * from {@link #activeNanos}: it counts the length of the intervals with significant activity,
+     * and not the time for which the activity ran.
      */
-    long presentNanos(Activity activity, long fromNanos, long toNanos) {
+    long coveredNanos(Activity activity, long fromNanos, long toNanos) {
         if (!activity.isSampled) {
-            return nanos(activity, fromNanos, toNanos);
+            return activeNanos(activity, fromNanos, toNanos);
         }
         long nanos = 0;
         for (Span interval : track(activity).between(fromNanos, toNanos)) {
@@ -124,48 +125,52 @@ final class Overlaps {
 
     /** Decides on the cause of a slow call, and lists the activities that overlapped it. */
     Verdict judge(Stages call, int weight) {
-        Set<Activity> meanwhile = EnumSet.noneOf(Activity.class);
+        Set<Activity> overlapping = EnumSet.noneOf(Activity.class);
         for (Activity activity : Activity.values()) {
-            if (nanos(activity, call) > call.totalNanos() / MENTION_DIVISOR
-                    && presentNanos(activity, call.startNanos, call.endNanos) > 0) {
-                meanwhile.add(activity);
+            if (activeNanos(activity, call) > call.totalNanos() / MENTION_DIVISOR
+                    && coveredNanos(activity, call.startNanos, call.endNanos) > 0) {
+                overlapping.add(activity);
             }
         }
-        long enough = call.totalNanos() / CAUSE_DIVISOR;
-        Cause cause = call.longest();
+        long causeThresholdNanos = call.totalNanos() / CAUSE_DIVISOR;
+        Cause cause = call.longestStage();
         long nanos = call.nanos(cause);
-        if (nanos(Activity.COLLECTION, call) > enough) {
+        if (activeNanos(Activity.COLLECTION, call) > causeThresholdNanos) {
             cause = Cause.COLLECTION;
-            nanos = nanos(Activity.COLLECTION, call);
-        } else if (nanos(Activity.THROTTLING, call) > enough) {
+            nanos = activeNanos(Activity.COLLECTION, call);
+        } else if (activeNanos(Activity.THROTTLING, call) > causeThresholdNanos) {
             cause = Cause.THROTTLING;
-            nanos = nanos(Activity.THROTTLING, call);
-        } else if (isStalled(call, enough)) {
-            cause = nanos(Activity.STEAL, call) > enough ? Cause.STEAL : Cause.STALL;
-            nanos = nanos(cause == Cause.STEAL ? Activity.STEAL : Activity.STALL, call);
+            nanos = activeNanos(Activity.THROTTLING, call);
+        } else if (isStalled(call, causeThresholdNanos)) {
+            cause =
+                    activeNanos(Activity.STEAL, call) > causeThresholdNanos
+                            ? Cause.STEAL
+                            : Cause.STALL;
+            nanos = activeNanos(cause == Cause.STEAL ? Activity.STEAL : Activity.STALL, call);
         }
         // The time of a sampled activity may exceed that of the call, because it covers whole
         // intervals.
         long causeNanos = Math.min(nanos, call.totalNanos());
-        return new Verdict(call.totalNanos(), cause, causeNanos, meanwhile, weight);
+        return new Verdict(call.totalNanos(), cause, causeNanos, overlapping, weight);
     }
 
-    private long nanos(Activity activity, Stages call) {
-        return nanos(activity, call.startNanos, call.endNanos);
+    private long activeNanos(Activity activity, Stages call) {
+        return activeNanos(activity, call.startNanos, call.endNanos);
     }
 
     /**
      * Whether a late timer shows that the member may have stood still for more than {@code
-     * enoughNanos} of the call.
+     * thresholdNanos} of the call.
      */
-    private boolean isStalled(Stages call, long enoughNanos) {
+    private boolean isStalled(Stages call, long thresholdNanos) {
         for (SpanRing timer : List.of(track(Activity.STALL), lateTurns)) {
             for (Span late : timer.between(call.startNanos, call.endNanos)) {
-                long seen = late.nanosWithin(call.startNanos, call.endNanos);
+                long observedNanos = late.nanosWithin(call.startNanos, call.endNanos);
                 // The value of the span is the period of the timer. A long stall may have begun
                 // that much earlier than the timer was due.
-                long unseen = seen < STALL_NANOS ? 0 : late.value();
-                if (seen >= Timeline.LATE_NANOS && unseen > enoughNanos - seen) {
+                long possibleEarlierNanos = observedNanos < LONG_STALL_NANOS ? 0 : late.value();
+                if (observedNanos >= Timeline.LATE_NANOS
+                        && possibleEarlierNanos > thresholdNanos - observedNanos) {
                     return true;
                 }
             }
@@ -186,16 +191,16 @@ final class Overlaps {
         StringJoiner spent =
                 new StringJoiner(
                         ", ",
-                        verdict.cause() == call.longest() ? "" : verdict.cause().text() + ": ",
+                        verdict.cause() == call.longestStage() ? "" : verdict.cause().text() + ": ",
                         "");
         for (Cause stage : stages) {
             spent.add(stage.text() + " " + millis(call.nanos(stage)));
         }
         StringJoiner meanwhile = new StringJoiner(", ", "; meanwhile: ", "").setEmptyValue("");
         StringJoiner around = new StringJoiner(", ", "; around that time: ", "").setEmptyValue("");
-        for (Activity activity : verdict.meanwhile()) {
+        for (Activity activity : verdict.overlapping()) {
             (activity.isSampled ? around : meanwhile)
-                    .add(activity.text + " " + millis(nanos(activity, call)));
+                    .add(activity.text + " " + millis(activeNanos(activity, call)));
         }
         return spent.toString() + meanwhile + around;
     }

@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Reads what has delayed this process from the JVM's management beans and from {@link
- * KernelCounters}. None of that needs a safepoint. The first sample in the background loads the
- * classes of the beans, so that this delays neither the start of the member nor a call.
+ * Records what has delayed this process, such as GC pauses. It reads the JVM's management beans and
+ * {@link KernelCounters}, which needs no safepoint. The first sample in the background loads the
+ * classes of the beans, so that loading delays neither the start of the member nor a call.
  *
  * <p>The JVM tells only each collector's last pause, to the millisecond.
  */
@@ -35,12 +35,14 @@ final class ProcessProbes implements Probes {
     private final long wallOffsetNanos;
 
     /** The monotonic time of the JVM's start, from which the collectors count their times. */
-    private long originNanos;
+    private long jvmStartNanos;
 
     private boolean hasFoundCollectors;
-    private long sampledNanos;
-    private long searchedNanos;
+    private long lastSampleNanos;
+    private long lastSearchNanos;
     private long pausesSinceSample;
+
+    /** Whether more than one GC pause came between the last two background samples. */
     private boolean arePausesFrequent;
 
     ProcessProbes(Clock clock) {
@@ -55,25 +57,25 @@ final class ProcessProbes implements Probes {
     }
 
     @Override
-    public void sample(Overlaps into, long nowNanos, boolean isInBackground) {
+    public void sample(Overlaps overlaps, long nowNanos, boolean isInBackground) {
         if (isInBackground
-                && (!hasFoundCollectors || nowNanos - searchedNanos >= SEARCH_INTERVAL_NANOS)) {
-            searchedNanos = nowNanos;
-            kernel.search();
+                && (!hasFoundCollectors || nowNanos - lastSearchNanos >= SEARCH_INTERVAL_NANOS)) {
+            lastSearchNanos = nowNanos;
+            kernel.discoverCounters();
         }
         if (!hasFoundCollectors) {
             if (!isInBackground) {
                 return;
             }
             findCollectors();
-            sampledNanos = nowNanos;
+            lastSampleNanos = nowNanos;
             hasFoundCollectors = true;
         }
-        for (Map.Entry<Activity, Long> grown : kernel.growth().entrySet()) {
-            into.track(grown.getKey()).add(grown.getValue(), sampledNanos, nowNanos);
+        for (Map.Entry<Activity, Long> grown : kernel.readGrowthNanos().entrySet()) {
+            overlaps.track(grown.getKey()).add(grown.getValue(), lastSampleNanos, nowNanos);
         }
-        sampledNanos = nowNanos;
-        notePauses(into);
+        lastSampleNanos = nowNanos;
+        recordGcPauses(overlaps);
         if (isInBackground) {
             arePausesFrequent = pausesSinceSample > 1;
             pausesSinceSample = 0;
@@ -91,24 +93,24 @@ final class ProcessProbes implements Probes {
         seenCollectionCounts = new long[collectors.size()];
         // Add half a millisecond, because the wall clock, the start time and the times of the
         // pauses are only known in whole milliseconds.
-        originNanos =
+        jvmStartNanos =
                 wallOffsetNanos
                         + ManagementFactory.getRuntimeMXBean().getStartTime() * NANOS_PER_MILLI
                         + NANOS_PER_MILLI / 2;
     }
 
     @Override
-    public void catchPause(Overlaps into) {
+    public void recordGcPauseIfFrequent(Overlaps overlaps) {
         if (arePausesFrequent) {
-            notePauses(into);
+            recordGcPauses(overlaps);
         }
     }
 
     /**
      * Records the last pause of each collector that has run again. The pauses are sorted by their
-     * ends, because the track needs them in that order.
+     * ends, because {@link Overlaps} needs them in that order.
      */
-    private void notePauses(Overlaps into) {
+    private void recordGcPauses(Overlaps overlaps) {
         List<Span> pauses = new ArrayList<>();
         for (int i = 0; i < seenCollectionCounts.length; i++) {
             long count = collectors.get(i).getCollectionCount();
@@ -121,8 +123,8 @@ final class ProcessProbes implements Probes {
                 Span pause =
                         new Span(
                                 /* value= */ 0,
-                                originNanos + last.getStartTime() * NANOS_PER_MILLI,
-                                originNanos + last.getEndTime() * NANOS_PER_MILLI);
+                                jvmStartNanos + last.getStartTime() * NANOS_PER_MILLI,
+                                jvmStartNanos + last.getEndTime() * NANOS_PER_MILLI);
                 int at = 0;
                 while (at < pauses.size() && pauses.get(at).endNanos() < pause.endNanos()) {
                     at++;
@@ -131,7 +133,7 @@ final class ProcessProbes implements Probes {
             }
         }
         for (Span pause : pauses) {
-            into.track(Activity.COLLECTION)
+            overlaps.track(Activity.COLLECTION)
                     .add(/* value= */ 0, pause.beginNanos(), pause.endNanos());
         }
     }

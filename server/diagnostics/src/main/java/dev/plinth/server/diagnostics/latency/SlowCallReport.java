@@ -4,7 +4,7 @@ import java.util.List;
 
 /**
  * A report on the slowest 1 % of the reads and writes that one member has served lately. Shares are
- * between 0 and 1. Percentiles and the longest time are up to an eighth too low.
+ * between 0 and 1. Percentiles and the longest time are rounded down, by up to an eighth.
  *
  * @param seconds the length of the period that the report covers
  * @param calls the number of all calls in that period, fast or slow
@@ -34,8 +34,9 @@ public record SlowCallReport(
      * @param share their share of all slow calls
      * @param callMillis the median of their durations
      * @param causeMillis the median of the parts that the cause accounts for
-     * @param meanwhile the activities whose share of these calls is at least 25 percentage points
-     *     above their share of the time
+     * @param meanwhile the activities that overlapped these calls more often than chance explains:
+     *     the share of overlapped calls is at least 25 percentage points above the activity's share
+     *     of the time
      */
     public record Row(
             String cause,
@@ -53,9 +54,11 @@ public record SlowCallReport(
      * {@code share} is well above {@code shareOfTime}.
      *
      * @param share the share of the slow calls that it overlapped
-     * @param shareOfTime the share of the time in which any call would have met it
-     * @param millisPerSecond how long it ran, summed over threads
-     * @param isSampled whether it is only known to have happened in the same second
+     * @param shareOfTime the share of the period that the activity covered, which is the chance of
+     *     an overlap by coincidence
+     * @param millisPerSecond how long it ran in each second, summed over threads
+     * @param isSampled whether its exact times are unknown, so that it overlaps any call in the
+     *     same second
      */
     public record Overlap(
             String activity,

@@ -7,14 +7,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time of one slow call, split into stages that add up to it. The stages are reconstructed from
- * the {@link Timeline} when the call ends.
+ * The time of one slow call, split into stages that add up to it. Each stage is a {@link Cause} of
+ * delay. The stages are reconstructed from the {@link Timeline} when the call ends. The timeline
+ * has a <em>track</em> for each activity, such as writing the log: a ring buffer of the latest time
+ * spans of that activity.
  *
- * <p>A write does not know the index of its log entry. But it gets its result while its batch is
- * applied, so its entry is in the last batch whose applying began before the call ended. The first
- * entries of that batch which were appended after the proposal stand in for the write's own entry.
- * For a write that failed, the first entries after the proposal stand in for it, as far as they
- * got.
+ * <p>A write does not know the index of its log entry, so this class estimates it. A write gets its
+ * result while its batch is applied, so its entry is in the last batch that began before the call
+ * ended. This class takes the first entries of that batch that were appended after the proposal,
+ * and uses their times. For a failed write, it takes the first entries after the proposal, and
+ * follows them as far as they got.
  */
 @SuppressWarnings("EnumOrdinal") // only indexes an array in memory
 final class Stages {
@@ -22,32 +24,38 @@ final class Stages {
 
     final long startNanos;
     final long endNanos;
-    private final long[] nanos = new long[CAUSES.length];
+    private final long[] nanosByStage = new long[CAUSES.length];
 
     /** The time up to which the call has been assigned to stages. */
-    private long reachedNanos;
+    private long assignedUpToNanos;
 
     private Stages(long startNanos, long endNanos) {
         this.startNanos = startNanos;
         this.endNanos = endNanos;
-        this.reachedNanos = startNanos;
+        this.assignedUpToNanos = startNanos;
     }
 
     /**
      * Splits a call that has just ended. All times are monotonic nanoseconds.
      *
-     * @param begun when a write was proposed, or a read could look at the keys; 0 if it did not get
-     *     that far
-     * @param found when a read was complete; 0 for a write
+     * @param admittedNanos when a write was proposed, or a read could look at the keys; 0 if it did
+     *     not get that far
+     * @param readDoneNanos when a read was complete; 0 for a write
      */
-    static Stages of(Timeline line, long start, long begun, long found, long end, boolean isOk) {
-        Stages stages = new Stages(start, end);
-        if (found != 0) {
-            stages.splitRead(line, begun, found);
-        } else if (begun != 0) {
-            stages.splitWrite(line, begun, isOk);
+    static Stages of(
+            Timeline timeline,
+            long startNanos,
+            long admittedNanos,
+            long readDoneNanos,
+            long endNanos,
+            boolean isOk) {
+        Stages stages = new Stages(startNanos, endNanos);
+        if (readDoneNanos != 0) {
+            stages.splitRead(timeline, admittedNanos, readDoneNanos);
+        } else if (admittedNanos != 0) {
+            stages.splitWrite(timeline, admittedNanos, isOk);
         }
-        stages.extendStage(end, Cause.UNEXPLAINED);
+        stages.assignUpTo(endNanos, Cause.UNEXPLAINED);
         return stages;
     }
 
@@ -56,10 +64,10 @@ final class Stages {
     }
 
     long nanos(Cause stage) {
-        return nanos[stage.ordinal()];
+        return nanosByStage[stage.ordinal()];
     }
 
-    Cause longest() {
+    Cause longestStage() {
         Cause longest = Cause.UNEXPLAINED;
         for (Cause stage : CAUSES) {
             longest = nanos(stage) > nanos(longest) ? stage : longest;
@@ -67,84 +75,85 @@ final class Stages {
         return longest;
     }
 
-    private void splitRead(Timeline line, long begun, long found) {
+    private void splitRead(Timeline timeline, long admittedNanos, long readDoneNanos) {
         // A round is the exchange in which a majority confirms a linearizable read. If the timeline
         // has already dropped rounds of that time, the wait cannot be explained.
-        if (!line.rounds().reaches(startNanos)) {
-            extendStage(begun, Cause.UNEXPLAINED);
+        if (!timeline.readIndexRounds().hasAllSpansSince(startNanos)) {
+            assignUpTo(admittedNanos, Cause.UNEXPLAINED);
         }
         // A round that began earlier cannot confirm this read.
-        for (Span round : line.rounds().between(startNanos, begun)) {
-            if (round.beginNanos() >= startNanos && round.endNanos() <= begun) {
-                extendStage(round.endNanos(), Cause.ROUND);
+        for (Span round : timeline.readIndexRounds().between(startNanos, admittedNanos)) {
+            if (round.beginNanos() >= startNanos && round.endNanos() <= admittedNanos) {
+                assignUpTo(round.endNanos(), Cause.ROUND);
                 break;
             }
         }
-        extendStage(begun, Cause.READ_QUEUE);
-        extendStage(found, Cause.LOOKUP);
-        extendStage(endNanos, Cause.RESPONSE);
+        assignUpTo(admittedNanos, Cause.READ_QUEUE);
+        assignUpTo(readDoneNanos, Cause.LOOKUP);
+        assignUpTo(endNanos, Cause.RESPONSE);
     }
 
-    private void splitWrite(Timeline line, long proposed, boolean isOk) {
-        extendStage(proposed, Cause.ADMISSION);
+    private void splitWrite(Timeline timeline, long proposedNanos, boolean isOk) {
+        assignUpTo(proposedNanos, Cause.ADMISSION);
         // If a track has already dropped spans since the proposal, the rest stays unexplained.
         for (SpanRing track :
                 List.of(
-                        line.appended(),
-                        line.received(),
-                        line.written(),
-                        line.stored(),
-                        line.committed())) {
-            if (!track.reaches(proposed)) {
+                        timeline.appended(),
+                        timeline.received(),
+                        timeline.written(),
+                        timeline.stored(),
+                        timeline.committed())) {
+            if (!track.hasAllSpansSince(proposedNanos)) {
                 return;
             }
         }
         if (!isOk) {
-            follow(line, /* index= */ 0);
+            assignStagesUntilCommit(timeline, /* index= */ 0);
             return;
         }
         // The value of each span is the first index of the batch.
-        List<Span> batches = line.applying().between(proposed, endNanos);
-        if (!batches.isEmpty() && follow(line, batches.getLast().value())) {
-            extendStage(batches.getLast().beginNanos(), Cause.APPLY_QUEUE);
-            extendStage(endNanos, Cause.APPLY);
+        List<Span> batches = timeline.applying().between(proposedNanos, endNanos);
+        if (!batches.isEmpty() && assignStagesUntilCommit(timeline, batches.getLast().value())) {
+            assignUpTo(batches.getLast().beginNanos(), Cause.APPLY_QUEUE);
+            assignUpTo(endNanos, Cause.APPLY);
         }
     }
 
     /**
      * Assigns the stages in which entries were appended, written to the log and committed. It
-     * follows the next append that reaches {@code index}. The value of each span that it reads is
-     * the last log index that the span covers.
+     * traces the next append whose last index is at least {@code index}. In the tracks that this
+     * method reads, the value of a span is its last log index.
      *
      * @param index 0 if it is not known
      * @return whether the entries were committed before the call ended
      */
-    private boolean follow(Timeline line, long index) {
-        Span appendedAsLeader = firstReaching(line.appended(), reachedNanos, index);
-        Span receivedFromLeader = firstReaching(line.received(), reachedNanos, index);
+    private boolean assignStagesUntilCommit(Timeline timeline, long index) {
+        Span appendedAsLeader = firstSpanCovering(timeline.appended(), assignedUpToNanos, index);
+        Span receivedFromLeader = firstSpanCovering(timeline.received(), assignedUpToNanos, index);
         boolean isLeader =
                 appendedAsLeader != null
                         && (receivedFromLeader == null
                                 || appendedAsLeader.endNanos() <= receivedFromLeader.endNanos());
         Span append = isLeader ? appendedAsLeader : receivedFromLeader;
         if (append == null) {
-            extendStage(endNanos, index == 0 ? Cause.LEADER : Cause.UNEXPLAINED);
+            assignUpTo(endNanos, index == 0 ? Cause.LEADER : Cause.UNEXPLAINED);
             return false;
         }
-        extendStage(append.endNanos(), isLeader ? Cause.BATCH : Cause.LEADER);
-        // Earlier writes count too, since the entries had to wait for them.
-        for (Span write : line.written().between(reachedNanos, endNanos)) {
-            extendStage(write.beginNanos(), Cause.LOG_WRITER);
-            extendStage(write.endNanos(), Cause.LOG_SYNC);
-            if (write.value() >= append.value()) {
-                Span stored = firstReaching(line.stored(), append.endNanos(), append.value());
-                extendStage(stored == null ? endNanos : stored.endNanos(), Cause.RAFT_QUEUE);
+        assignUpTo(append.endNanos(), isLeader ? Cause.BATCH : Cause.LEADER);
+        // Earlier writes to the log count too, since the entries had to wait for them.
+        for (Span logWrite : timeline.written().between(assignedUpToNanos, endNanos)) {
+            assignUpTo(logWrite.beginNanos(), Cause.LOG_WRITER);
+            assignUpTo(logWrite.endNanos(), Cause.LOG_SYNC);
+            if (logWrite.value() >= append.value()) {
+                Span stored =
+                        firstSpanCovering(timeline.stored(), append.endNanos(), append.value());
+                assignUpTo(stored == null ? endNanos : stored.endNanos(), Cause.RAFT_QUEUE);
                 Span commit =
-                        firstReaching(
-                                line.committed(),
+                        firstSpanCovering(
+                                timeline.committed(),
                                 append.endNanos(),
                                 index == 0 ? append.value() : index);
-                extendStage(commit == null ? endNanos : commit.endNanos(), Cause.MEMBERS);
+                assignUpTo(commit == null ? endNanos : commit.endNanos(), Cause.MEMBERS);
                 return commit != null;
             }
         }
@@ -155,7 +164,7 @@ final class Stages {
      * Returns the first span between {@code fromNanos} and the call's end whose value is at least
      * {@code index}; null if there is none.
      */
-    private @Nullable Span firstReaching(SpanRing track, long fromNanos, long index) {
+    private @Nullable Span firstSpanCovering(SpanRing track, long fromNanos, long index) {
         for (Span span : track.between(fromNanos, endNanos)) {
             if (span.value() >= index) {
                 return span;
@@ -167,9 +176,9 @@ final class Stages {
     /**
      * Assigns the time from the end of the previous stage up to {@code timeNanos} to {@code stage}.
      */
-    private void extendStage(long timeNanos, Cause stage) {
-        long next = Math.clamp(timeNanos, reachedNanos, endNanos);
-        nanos[stage.ordinal()] += next - reachedNanos;
-        reachedNanos = next;
+    private void assignUpTo(long timeNanos, Cause stage) {
+        long next = Math.clamp(timeNanos, assignedUpToNanos, endNanos);
+        nanosByStage[stage.ordinal()] += next - assignedUpToNanos;
+        assignedUpToNanos = next;
     }
 }

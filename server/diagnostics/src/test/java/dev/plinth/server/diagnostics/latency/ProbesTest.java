@@ -36,8 +36,8 @@ class ProbesTest {
             thread(3, "C2 CompilerThre", n * 700 + " " + n * 1000 + " 5");
             thread(4, "committer", n * 1000 + " " + n * 1000 + " 5");
             file("proc/stat", "cpu  1 2 3 4 5 6 7 " + n * 8 + " 0 0\ncpu0 1 2 3 4 5 6 7 8 0 0");
-            counters.search();
-            assertThat(counters.growth())
+            counters.discoverCounters();
+            assertThat(counters.readGrowthNanos())
                     .isEqualTo(
                             n == 1
                                     ? Map.of()
@@ -55,11 +55,11 @@ class ProbesTest {
         file("sys/fs/cgroup/pod/own/cpu.max", "max 100000");
         file("sys/fs/cgroup/pod/cpu.max", "50000 100000");
         file("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000");
-        counters.search();
+        counters.discoverCounters();
         for (int n = 0; n <= 1; n++) {
             file("sys/fs/cgroup/pod/cpu.stat", "nr_throttled 9\nthrottled_usec " + n * 5);
             file("sys/fs/cgroup/cpu/cpu.stat", "nr_throttled 9\nthrottled_time " + n * 7);
-            assertThat(counters.growth())
+            assertThat(counters.readGrowthNanos())
                     .isEqualTo(n == 0 ? Map.of() : Map.of(Activity.THROTTLING, 5007L));
         }
     }
@@ -67,12 +67,12 @@ class ProbesTest {
     @Test
     void missingAndOddFilesCountAsNothing() throws IOException {
         KernelCounters counters = new KernelCounters(root);
-        counters.search();
-        assertThat(counters.growth()).isEmpty();
+        counters.discoverCounters();
+        assertThat(counters.readGrowthNanos()).isEmpty();
         thread(1, "socket-0", "what");
         file("proc/stat", "cpu  1 2");
-        counters.search();
-        assertThat(counters.growth()).isEmpty();
+        counters.discoverCounters();
+        assertThat(counters.readGrowthNanos()).isEmpty();
     }
 
     /** As if the thread had lost its core for a second between its first two readings. */

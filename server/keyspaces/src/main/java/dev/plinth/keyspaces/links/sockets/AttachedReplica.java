@@ -10,7 +10,7 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
 import dev.plinth.server.replication.peer.PeerContext;
 import dev.plinth.server.replication.peer.SnapshotSender;
-import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.SnapshotTransferSettings;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.endpoints.SnapshotEndpoint;
@@ -51,24 +51,24 @@ final class AttachedReplica
     /**
      * What all replicas share.
      *
-     * @param sending runs the transfers of snapshots to other members
-     * @param receiving writes the snapshots that arrive. If it shared a limit with {@code sending},
-     *     two members could wait for each other
+     * @param sendExecutor runs the transfers of snapshots to other members
+     * @param receiveExecutor writes the snapshots that arrive. If it shared a limit with {@code
+     *     sendExecutor}, two members could wait for each other
      */
     record Shared(
             Links links,
             Supplier<ClusterView> members,
             PeerDialer dialer,
             long snapshotBytesPerSecond,
-            Executor sending,
-            Executor receiving,
+            Executor sendExecutor,
+            Executor receiveExecutor,
             Clock clock) {}
 
     private final Shared shared;
     private final GuardedFiles files;
     private final LinkedReplica transport;
-    private final PeerContext sending;
-    private final SnapshotEndpoint snapshots;
+    private final PeerContext sendContext;
+    private final SnapshotEndpoint snapshotEndpoint;
     private final Map<Long, SnapshotSender> senders = new ConcurrentHashMap<>();
     private final Map<PeerRoute, PeerRouter.Endpoint> endpoints = new ConcurrentHashMap<>();
 
@@ -84,21 +84,26 @@ final class AttachedReplica
                                 parts.receiver(),
                                 this,
                                 parts.log());
-        this.sending = newPeerContext(parts, shared.sending());
-        this.snapshots =
+        this.sendContext = newPeerContext(parts, shared.sendExecutor());
+        this.snapshotEndpoint =
                 new SnapshotEndpoint(
-                        newPeerContext(parts, shared.receiving()), transport.gate(), files);
+                        newPeerContext(parts, shared.receiveExecutor()), transport.filter(), files);
     }
 
     private PeerContext newPeerContext(Parts parts, Executor threads) {
         PeerDialer dialer =
                 shared.dialer()
-                        .under(KeyspacePaths.PREFIX + MemberIds.text(parts.self().clusterId()));
+                        .withPathPrefix(
+                                KeyspacesPeerEndpoint.PREFIX
+                                        + MemberIds.text(parts.self().clusterId()));
         // The rate is fixed. It does not adapt to the keyspace's commits, because these do not show
         // how much a transfer slows the other keyspaces.
-        SnapshotTransfers transfers =
-                new SnapshotTransfers(
-                        this::pin, shared.snapshotBytesPerSecond(), /* commits= */ null, threads);
+        SnapshotTransferSettings transfers =
+                new SnapshotTransferSettings(
+                        this::pinSnapshot,
+                        shared.snapshotBytesPerSecond(),
+                        /* commits= */ null,
+                        threads);
         return new PeerContext(
                 parts.self(),
                 dialer,
@@ -114,7 +119,7 @@ final class AttachedReplica
      * Takes the snapshot to send, unless its receiver is disconnected. Hundreds of transfers may
      * have waited for a member that is gone by now.
      */
-    private SnapshotSource.PinnedSnapshot pin(Message message) throws IOException {
+    private SnapshotSource.PinnedSnapshot pinSnapshot(Message message) throws IOException {
         if (transport.connectedSinceNanos(message.to()).isEmpty()) {
             throw new IOException("the receiver is not connected");
         }
@@ -128,7 +133,7 @@ final class AttachedReplica
 
     @Override
     public PeerDialer dialer() {
-        return sending.dialer();
+        return sendContext.dialer();
     }
 
     @Override
@@ -154,16 +159,17 @@ final class AttachedReplica
         senders.keySet().removeAll(transport.removedIds());
         SnapshotSender sender =
                 senders.computeIfAbsent(
-                        message.to(), id -> SnapshotSender.to(id, member.peerUrls(), sending));
-        sender.update(member.peerUrls());
+                        message.to(),
+                        id -> SnapshotSender.standalone(id, member.peerUrls(), sendContext));
+        sender.updateUrls(member.peerUrls());
         return sender.offer(message);
     }
 
     @Override
-    public void returned(long replicaId) {
+    public void reconnected(long replicaId) {
         SnapshotSender sender = senders.get(replicaId);
         if (sender != null) {
-            sender.receiverReturned();
+            sender.receiverReconnected();
         }
     }
 
@@ -178,17 +184,21 @@ final class AttachedReplica
             return beginSnapshot(exchange);
         }
         PeerRouter.Endpoint endpoint = route == null ? null : endpoints.get(route);
-        return endpoint == null ? KeyspacePaths.notFound(exchange) : endpoint.begin(exchange);
+        return endpoint == null
+                ? KeyspacesPeerEndpoint.notFound(exchange)
+                : endpoint.begin(exchange);
     }
 
     private RequestBody beginSnapshot(PeerExchange exchange) {
         if (!exchange.method().equals("POST") && !exchange.method().equals("GET")) {
-            return RequestBody.ignored(() -> exchange.refuseMethod("POST"));
+            return RequestBody.discardThen(() -> exchange.refuseMethod("POST"));
         }
-        String refusal = PeerHeaders.refusal(exchange.headers(), sending.self(), sending.log());
+        String refusal =
+                PeerHeaders.reasonToRefuse(
+                        exchange.headers(), sendContext.self(), sendContext.log());
         return refusal == null
-                ? snapshots.begin(exchange)
-                : RequestBody.ignored(() -> exchange.refuse(412, refusal));
+                ? snapshotEndpoint.begin(exchange)
+                : RequestBody.discardThen(() -> exchange.refuse(412, refusal));
     }
 
     /** Closes the transport, and waits until no transfer uses the replica's files. */

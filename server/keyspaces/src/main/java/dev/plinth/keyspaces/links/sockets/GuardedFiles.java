@@ -12,9 +12,9 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Keeps the transfers of snapshots away from a replica's files once it has stopped. The transfers'
- * threads outlive the replica, and its directory may already belong to a new replica. Any thread
- * may use it.
+ * Prevents snapshot transfers from using a replica's files after the replica has stopped. The
+ * transfers' threads outlive the replica, and its directory may already belong to a new replica.
+ * Thread-safe.
  */
 final class GuardedFiles implements SnapshotSource, SnapshotSink {
     private final SnapshotSource source;
@@ -41,11 +41,11 @@ final class GuardedFiles implements SnapshotSource, SnapshotSink {
         notifyAll();
     }
 
-    private interface Use<T> {
+    private interface FileOperation<T> {
         T run() throws IOException;
     }
 
-    private <T> T use(Use<T> use) throws IOException {
+    private <T> T use(FileOperation<T> use) throws IOException {
         enter();
         try {
             return use.run();
@@ -76,7 +76,7 @@ final class GuardedFiles implements SnapshotSource, SnapshotSink {
     public PinnedSnapshot pin(Message message) throws IOException {
         enter();
         try {
-            return new Pinned(source.pin(message));
+            return new GuardedSnapshot(source.pin(message));
         } catch (IOException | RuntimeException | Error e) {
             leave();
             throw e;
@@ -85,13 +85,13 @@ final class GuardedFiles implements SnapshotSource, SnapshotSink {
 
     @Override
     public IncomingDatabase begin(SnapshotMetadata snapshot) throws IOException {
-        return new Incoming(use(() -> sink.begin(snapshot)));
+        return new GuardedDatabase(use(() -> sink.begin(snapshot)));
     }
 
-    private final class Pinned implements PinnedSnapshot {
+    private final class GuardedSnapshot implements PinnedSnapshot {
         private final PinnedSnapshot pinned;
 
-        Pinned(PinnedSnapshot pinned) {
+        GuardedSnapshot(PinnedSnapshot pinned) {
             this.pinned = pinned;
         }
 
@@ -120,10 +120,10 @@ final class GuardedFiles implements SnapshotSource, SnapshotSink {
         }
     }
 
-    private final class Incoming implements IncomingDatabase {
+    private final class GuardedDatabase implements IncomingDatabase {
         private final IncomingDatabase database;
 
-        Incoming(IncomingDatabase database) {
+        GuardedDatabase(IncomingDatabase database) {
             this.database = database;
         }
 
@@ -138,8 +138,8 @@ final class GuardedFiles implements SnapshotSource, SnapshotSink {
         }
 
         @Override
-        public Snapshot keep(Snapshot announced) throws IOException {
-            return use(() -> database.keep(announced));
+        public Snapshot persist(Snapshot announced) throws IOException {
+            return use(() -> database.persist(announced));
         }
 
         @Override

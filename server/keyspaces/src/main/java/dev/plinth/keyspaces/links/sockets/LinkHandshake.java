@@ -37,11 +37,11 @@ import java.util.function.Supplier;
 /**
  * Opens and accepts the connections of links, which carry the keyspaces' raft messages between two
  * members. Each begins with {@code GET /plinth/keyspaces/link} and an HTTP upgrade to the link's
- * protocol. The request's headers name the main store's cluster and both members. Only for the
- * event loop.
+ * protocol. The request's headers name the main store's cluster and both members. A link has one
+ * connection for each {@link LinkLane}, and they share a session ID. Only for the event loop.
  */
 final class LinkHandshake implements LinkDialer {
-    static final String PATH = KeyspacePaths.PREFIX + "link";
+    static final String PATH = KeyspacesPeerEndpoint.PREFIX + "link";
 
     /**
      * The protocol's name and version, which changes with the format of the frames. The member that
@@ -49,8 +49,8 @@ final class LinkHandshake implements LinkDialer {
      */
     static final String PROTOCOL = "plinth-link/1";
 
-    static final String SESSION = "X-Plinth-Session";
-    static final String LANE = "X-Plinth-Lane";
+    static final String SESSION_HEADER = "X-Plinth-Session";
+    static final String LANE_HEADER = "X-Plinth-Lane";
 
     private static final int SWITCHING = 101;
     private static final int NOT_FOUND = 404;
@@ -63,7 +63,7 @@ final class LinkHandshake implements LinkDialer {
     private final Log log;
 
     /** The last status with which each member has refused, so that it is logged once. */
-    private final Map<Long, Integer> refusals = new HashMap<>();
+    private final Map<Long, Integer> lastRefusalStatusByMember = new HashMap<>();
 
     LinkHandshake(
             PeerIdentity self,
@@ -85,7 +85,7 @@ final class LinkHandshake implements LinkDialer {
             exchange.refuseMethod("GET");
             return;
         }
-        String refusal = PeerHeaders.refusal(headers, self, log);
+        String refusal = PeerHeaders.reasonToRefuse(headers, self, log);
         Long from = PeerHeaders.sender(headers);
         if (refusal != null) {
             exchange.refuse(412, refusal);
@@ -93,11 +93,11 @@ final class LinkHandshake implements LinkDialer {
             exchange.refuse(412, "to field mismatch");
         } else if (from == null) {
             exchange.refuse(400, "invalid from");
-        } else if (members.get().removed().contains(from)) {
+        } else if (members.get().removedIds().contains(from)) {
             exchange.refuse(410, "removed member");
         } else if (!headers.containsValue(
                 HttpHeaderNames.UPGRADE, PROTOCOL, /* ignoreCase= */ true)) {
-            exchange.responseHeader("Upgrade", PROTOCOL);
+            exchange.setResponseHeader("Upgrade", PROTOCOL);
             exchange.refuse(426, "this member speaks " + PROTOCOL);
         } else if (!links.hasReplicas()) {
             exchange.refuse(NOT_FOUND, PeerExchange.NO_SUCH_PATH);
@@ -110,10 +110,10 @@ final class LinkHandshake implements LinkDialer {
         long sessionId;
         LinkLane lane;
         try {
-            sessionId = Long.parseLong(exchange.headers().get(SESSION, ""));
-            lane = LinkLane.valueOf(exchange.headers().get(LANE, ""));
+            sessionId = Long.parseLong(exchange.headers().get(SESSION_HEADER, ""));
+            lane = LinkLane.valueOf(exchange.headers().get(LANE_HEADER, ""));
         } catch (IllegalArgumentException _) {
-            exchange.refuse(400, "invalid " + SESSION + " or " + LANE);
+            exchange.refuse(400, "invalid " + SESSION_HEADER + " or " + LANE_HEADER);
             return;
         }
         LinkConnection connection = links.accept(from, sessionId, lane);
@@ -131,15 +131,17 @@ final class LinkHandshake implements LinkDialer {
         PeerUrl url = PeerUrl.of(urlText);
         Future<Channel> connecting;
         try {
-            connecting = dialer.connect(url, loop, new Attempt(url, connection));
+            connecting = dialer.connect(url, loop, new UpgradeResponseHandler(url, connection));
         } catch (IllegalArgumentException invalidUrl) {
             connecting = loop.newFailedFuture(invalidUrl);
         }
         Future<Channel> result = connecting;
-        result.addListener(_ -> loop.execute(() -> connected(result, url, connection)));
+        result.addListener(
+                _ -> loop.execute(() -> sendUpgradeIfConnected(result, url, connection)));
     }
 
-    private void connected(Future<Channel> result, PeerUrl url, LinkConnection connection) {
+    private void sendUpgradeIfConnected(
+            Future<Channel> result, PeerUrl url, LinkConnection connection) {
         if (!result.isSuccess()) {
             String reason = String.valueOf(result.cause().getMessage());
             if (result.cause() instanceof ConnectException
@@ -151,28 +153,28 @@ final class LinkHandshake implements LinkDialer {
             return;
         }
         Channel channel = result.getNow();
-        connection.whenClosed(() -> {
+        connection.setAbortAction(() -> {
             var _ = channel.close();
         });
         var request = new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, PATH);
-        PeerHeaders.introduce(request.headers(), self);
+        PeerHeaders.addIdentity(request.headers(), self);
         request.headers()
                 .set(HttpHeaderNames.HOST, url.hostHeader())
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE)
                 .set(HttpHeaderNames.UPGRADE, PROTOCOL)
                 .set(PeerHeaders.TO, MemberIds.text(connection.memberId()))
-                .set(SESSION, Long.toString(connection.sessionId()))
-                .set(LANE, connection.lane().name());
+                .set(SESSION_HEADER, Long.toString(connection.sessionId()))
+                .set(LANE_HEADER, connection.lane().name());
         var _ = channel.writeAndFlush(request);
     }
 
     /** Waits for the response to a request of this member. */
-    private final class Attempt extends ChannelInboundHandlerAdapter {
+    private final class UpgradeResponseHandler extends ChannelInboundHandlerAdapter {
         private final PeerUrl url;
         private final LinkConnection connection;
         private boolean isSwitching;
 
-        Attempt(PeerUrl url, LinkConnection connection) {
+        UpgradeResponseHandler(PeerUrl url, LinkConnection connection) {
             this.url = url;
             this.connection = connection;
         }
@@ -198,7 +200,7 @@ final class LinkHandshake implements LinkDialer {
         }
 
         private void switchProtocol(ChannelHandlerContext context) {
-            refusals.remove(connection.memberId());
+            lastRefusalStatusByMember.remove(connection.memberId());
             HttpClientCodec codec = context.pipeline().get(HttpClientCodec.class);
             codec.removeOutboundHandler();
             SocketWire wire = new SocketWire(context.channel(), connection);
@@ -217,7 +219,8 @@ final class LinkHandshake implements LinkDialer {
             }
             connection.closed(reason);
             if (status != CONFLICT
-                    && !Objects.equals(refusals.put(connection.memberId(), status), status)) {
+                    && !Objects.equals(
+                            lastRefusalStatusByMember.put(connection.memberId(), status), status)) {
                 log.warn(
                         "a member refuses the link for keyspaces",
                         "remote-peer-id",

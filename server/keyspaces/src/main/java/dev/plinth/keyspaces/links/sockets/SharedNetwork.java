@@ -4,9 +4,9 @@ import dev.plinth.keyspaces.links.Links;
 import dev.plinth.keyspaces.replica.ReplicaNetwork;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.agent.TimerBudget;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.config.ServerConfig;
@@ -37,9 +37,9 @@ import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
- * Connects all replicas of this member with those of the others. Its work runs on the event loop of
- * the peer port, and it has threads of its own only while snapshots are under way. Any thread may
- * use it.
+ * Connects the keyspace replicas on this member with those on the other members. Its work runs on
+ * the event loop of the peer port, and it has threads of its own only while snapshots are under
+ * way. Any thread may use it.
  */
 public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     /**
@@ -56,12 +56,12 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     private static final int TICKING_GROUPS_PER_CORE = 50;
 
     /**
-     * The messages that wait in the links may take the heap's size divided by this in each
-     * direction, but at most {@link #BYTES_MAX}.
+     * In each direction, the messages that wait in the links may take 1/32 of the heap, but at most
+     * {@link #QUEUED_BYTES_MAX}.
      */
-    private static final int HEAP_PARTS = 32;
+    private static final int HEAP_DIVISOR = 32;
 
-    private static final long BYTES_MAX = 64L << 20;
+    private static final long QUEUED_BYTES_MAX = 64L << 20;
 
     /**
      * The limits for the links and for snapshots.
@@ -72,7 +72,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     record Settings(
             Links.Settings links, long snapshotBytesPerSecond, boolean isSnapshotRateFixed) {}
 
-    private final KeyspacePaths paths;
+    private final KeyspacesPeerEndpoint paths;
     private final EventLoop loop;
     private final LinkHandshake handshake;
     private final Links links;
@@ -90,10 +90,10 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
      *
      * @param paths what the member serves as {@link PeerRoute#KEYSPACES}
      */
-    public static SharedNetwork start(RunningMember member, KeyspacePaths paths) {
+    public static SharedNetwork start(RunningMember member, KeyspacesPeerEndpoint paths) {
         OpenedMember main = member.opened();
-        ServerConfig config = main.around().config();
-        long bytesMax = Math.min(BYTES_MAX, Runtime.getRuntime().maxMemory() / HEAP_PARTS);
+        ServerConfig config = main.context().config();
+        long bytesMax = Math.min(QUEUED_BYTES_MAX, Runtime.getRuntime().maxMemory() / HEAP_DIVISOR);
         SharedNetwork network =
                 new SharedNetwork(
                         identity(main.consensus()),
@@ -108,9 +108,9 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                                 config.peers().snapshotBytesPerSecond(),
                                 config.peers().isSnapshotRateFixed()),
                         paths,
-                        main.around().clock(),
-                        main.around().log());
-        network.links.askForColdMembers(member.transport()::isCold);
+                        main.context().clock(),
+                        main.context().log());
+        network.links.setIsColdTest(member.transport()::isCold);
         return network;
     }
 
@@ -122,7 +122,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
             Supplier<ClusterView> members,
             PeerDialer dialer,
             Settings settings,
-            KeyspacePaths paths,
+            KeyspacesPeerEndpoint paths,
             Clock clock,
             Log log) {
         this.paths = paths;
@@ -136,7 +136,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                         new Links.Environment(
                                 members,
                                 handshake,
-                                unlessStopped(loop),
+                                ignoringRejections(loop),
                                 clock,
                                 new SecureRandom(),
                                 log));
@@ -148,12 +148,13 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                         clock.monotonicNanos());
         this.pools = new RunningParts(log);
         Executor transfers =
-                unlessStopped(new ThreadPools(pools, /* cores= */ 1).backgroundTransfers());
+                ignoringRejections(
+                        new ThreadPools(pools, /* cores= */ 1).newBackgroundTransferPool());
         this.shared =
                 new AttachedReplica.Shared(
                         links,
                         members,
-                        dialer.sharingConnections(),
+                        dialer.withSharedPool(),
                         settings.snapshotBytesPerSecond(),
                         new TaskLimiter(
                                 settings.isSnapshotRateFixed() ? 1 : SNAPSHOTS_MAX, transfers),
@@ -162,18 +163,18 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         this.ticks =
                 loop.scheduleWithFixedDelay(
                         this::tick, links.tickNanos(), links.tickNanos(), TimeUnit.NANOSECONDS);
-        paths.leadTo(this::route);
+        paths.setTarget(this::route);
     }
 
     /**
-     * Sets the listener that gets the cluster ID of each replica that another member asks this one
-     * to start. It must not block.
+     * Sets the listener that is called when another member asks this one to start a replica. The
+     * listener gets the replica's cluster ID, and must not block.
      */
-    public void onRequest(LongConsumer listener) {
-        links.onRequest(listener);
+    public void onStartRequest(LongConsumer listener) {
+        links.setStartRequestListener(listener);
     }
 
-    private static Executor unlessStopped(Executor threads) {
+    private static Executor ignoringRejections(Executor threads) {
         return task -> {
             try {
                 threads.execute(task);
@@ -208,18 +209,18 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
 
     @Override
     public Attachment attach(
-            MemberContext around, Engine engine, MemberCore core, RunningParts parts) {
+            MemberContext context, OpenedStorage engine, MemberCore core, RunningParts parts) {
         Consensus consensus = core.consensus();
         consensus.allowQuiescence();
-        consensus.shareTicks(tickBudget);
+        consensus.useTickBudget(tickBudget);
         return attach(
                 new AttachedReplica.Parts(
                         identity(consensus),
                         consensus.receiver(),
-                        core.states(),
-                        core.received(),
-                        new NetworkMetrics(around.metrics()),
-                        around.log()),
+                        core.snapshotSource(),
+                        core.receivedSnapshots(),
+                        new NetworkMetrics(context.metrics()),
+                        context.log()),
                 parts);
     }
 
@@ -239,24 +240,26 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     private RequestBody route(PeerExchange exchange) {
         String path = exchange.path();
         if (path.equals(LinkHandshake.PATH)) {
-            return RequestBody.ignored(() -> handshake.accept(exchange, links));
+            return RequestBody.discardThen(() -> handshake.accept(exchange, links));
         }
-        int end = path.indexOf('/', KeyspacePaths.PREFIX.length());
+        int end = path.indexOf('/', KeyspacesPeerEndpoint.PREFIX.length());
         AttachedReplica replica =
-                end < 0 ? null : attached.get(path.substring(KeyspacePaths.PREFIX.length(), end));
+                end < 0
+                        ? null
+                        : attached.get(path.substring(KeyspacesPeerEndpoint.PREFIX.length(), end));
         if (replica == null) {
-            return KeyspacePaths.notFound(exchange);
+            return KeyspacesPeerEndpoint.notFound(exchange);
         }
-        exchange.skipPath(end);
+        exchange.stripPathPrefix(end);
         return replica.begin(exchange);
     }
 
     /** Closes the links. Call this after the replicas have stopped. */
     @Override
     public void close() {
-        paths.leadTo(null);
+        paths.setTarget(null);
         ticks.cancel(false);
-        unlessStopped(loop).execute(links::close);
+        ignoringRejections(loop).execute(links::close);
         pools.close();
     }
 }

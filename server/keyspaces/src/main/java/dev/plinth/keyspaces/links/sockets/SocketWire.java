@@ -13,8 +13,8 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.util.ReferenceCountUtil;
 
 /**
- * The {@link LinkWire} over a Netty channel, after the channel's upgrade from HTTP. It passes the
- * channel's events to the {@link LinkConnection}. Only for the event loop.
+ * Carries the bytes of a link between two members over a Netty channel, after the channel's upgrade
+ * from HTTP. It passes the channel's events to the {@link LinkConnection}. Only for the event loop.
  */
 final class SocketWire extends ChannelInboundHandlerAdapter implements LinkWire {
     private final Channel channel;

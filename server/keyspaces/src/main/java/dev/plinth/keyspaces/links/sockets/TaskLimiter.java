@@ -34,9 +34,9 @@ final class TaskLimiter implements Executor {
     }
 
     /**
-     * Runs a task, and then the waiting tasks on the same thread. A new thread that this one
-     * started would inherit its low priority. Only after an exception or an interrupt do the
-     * remaining tasks go back to the executor.
+     * Runs a task, and then the waiting tasks on the same thread. The thread may have a low
+     * priority by then, which any thread that it started would inherit. So the remaining tasks go
+     * back to the executor only after an exception or an interrupt.
      */
     private void start(Runnable first) {
         threads.execute(() -> {

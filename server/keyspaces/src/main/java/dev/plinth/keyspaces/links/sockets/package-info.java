@@ -1,4 +1,7 @@
-/** Puts the links, and the keyspaces' other requests between members, on the peer port. */
+/**
+ * Carries the keyspaces' traffic between members over the peer port: the <em>links</em>, which are
+ * the connections for the raft messages of all keyspaces, and the keyspaces' other requests.
+ */
 @NullMarked
 package dev.plinth.keyspaces.links.sockets;
 

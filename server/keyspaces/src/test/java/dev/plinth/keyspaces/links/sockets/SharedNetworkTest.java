@@ -114,7 +114,7 @@ class SharedNetworkTest {
 
     private final class Host {
         final long id;
-        final KeyspacePaths paths = new KeyspacePaths();
+        final KeyspacesPeerEndpoint paths = new KeyspacesPeerEndpoint();
         final PeerListener listener;
 
         final Set<Channel> connections = ConcurrentHashMap.newKeySet();
@@ -244,7 +244,7 @@ class SharedNetworkTest {
                     } catch (InterruptedException _) {
                         Thread.currentThread().interrupt();
                     }
-                    inBackground.add(ThreadScheduling.isInBackground());
+                    inBackground.add(ThreadScheduling.mayHaveLowPriority());
                     for (int at = 0; at < DATABASE.length; at += PIECE_BYTES) {
                         channel.write(ByteBuffer.wrap(DATABASE, at, PIECE_BYTES));
                     }
@@ -260,12 +260,12 @@ class SharedNetworkTest {
             return new IncomingDatabase() {
                 @Override
                 public void write(ByteBuffer bytes) {
-                    inBackground.add(ThreadScheduling.isInBackground());
+                    inBackground.add(ThreadScheduling.mayHaveLowPriority());
                     stored.addAndGet(bytes.remaining());
                 }
 
                 @Override
-                public Snapshot keep(Snapshot announced) {
+                public Snapshot persist(Snapshot announced) {
                     return announced;
                 }
 
@@ -287,7 +287,7 @@ class SharedNetworkTest {
         }
 
         @Override
-        public void ended(long memberId) {
+        public void processEnded(long memberId) {
             ended.complete(memberId);
         }
 
@@ -363,7 +363,7 @@ class SharedNetworkTest {
                     .attachment.serve(
                             PeerRoute.LEASES,
                             exchange ->
-                                    RequestBody.ignored(() ->
+                                    RequestBody.discardThen(() ->
                                             exchange.respond(
                                                     200,
                                                     PeerExchange.TEXT,
@@ -441,14 +441,14 @@ class SharedNetworkTest {
                                         url(1),
                                         LinkHandshake.PATH,
                                         headers -> {
-                                            PeerHeaders.introduce(
+                                            PeerHeaders.addIdentity(
                                                     headers, identity(from, clusterId));
                                             headers.set(PeerHeaders.TO, "1")
                                                     .set(
                                                             HttpHeaderNames.UPGRADE,
                                                             "other/9, " + LinkHandshake.PROTOCOL)
-                                                    .set(LinkHandshake.SESSION, "5")
-                                                    .set(LinkHandshake.LANE, "BULK");
+                                                    .set(LinkHandshake.SESSION_HEADER, "5")
+                                                    .set(LinkHandshake.LANE_HEADER, "BULK");
                                             change.accept(headers);
                                         },
                                         30 * SECOND,
@@ -467,9 +467,9 @@ class SharedNetworkTest {
         assertThat(knock(3, MAIN, _ -> {})).isEqualTo(410);
         assertThat(knock(2, MAIN, headers -> headers.set(HttpHeaderNames.UPGRADE, "plinth-link/2")))
                 .isEqualTo(426);
-        assertThat(knock(2, MAIN, headers -> headers.set(LinkHandshake.LANE, "wide")))
+        assertThat(knock(2, MAIN, headers -> headers.set(LinkHandshake.LANE_HEADER, "wide")))
                 .isEqualTo(400);
-        assertThat(knock(2, MAIN, headers -> headers.set(LinkHandshake.LANE, "SMALL")))
+        assertThat(knock(2, MAIN, headers -> headers.set(LinkHandshake.LANE_HEADER, "SMALL")))
                 .isEqualTo(409);
         assertThat(knock(2, MAIN, _ -> {})).isEqualTo(101);
     }

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * operator's help, and no two members run their maintenance at the same time.
  */
 public final class AutopilotCheck {
-    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final long RETRY_MILLIS = 250;
 
     private final TrafficContext context;
@@ -29,28 +29,28 @@ public final class AutopilotCheck {
 
     /**
      * Waits until every member accepts a write, after all faults and calls are over. The cluster
-     * may have reached its quota, from which the autopilot must recover. This method only compacts,
-     * because that is the clients' job in any cluster.
+     * may have reached its quota, from which the autopilot must recover. This method helps only by
+     * compacting, which is the clients' job in any cluster.
      */
-    public void awaitRoom() throws InterruptedException {
-        long end = context.clock().getAsLong() + LIMIT.toNanos();
+    public void awaitWritable() throws InterruptedException {
+        long end = context.clock().getAsLong() + TIMEOUT.toNanos();
         for (StoreAccess member : context.members()) {
             while (true) {
                 try {
                     compact(member.client());
-                    // Writes of keys with the prefix UNRECORDED need not be in the recorded
-                    // history.
+                    // This write is not recorded. The prefix tells the check of the history to
+                    // accept that.
                     var _ =
                             member.client()
                                     .kv()
                                     .put(
                                             Put.of(
-                                                    Bytes.of(StoreCheck.UNRECORDED + "room"),
+                                                    Bytes.of(StoreCheck.UNRECORDED_PREFIX + "room"),
                                                     Bytes.EMPTY));
                     break;
                 } catch (EtcdException e) {
                     if (context.clock().getAsLong() > end) {
-                        context.broken(
+                        context.reportViolation(
                                 "a cluster with --autopilot needs no person",
                                 "%s accepts no write although all faults are over: %s; its log ends with\n%s"
                                         .formatted(
@@ -67,17 +67,17 @@ public final class AutopilotCheck {
 
     private void compact(PlinthClient client) {
         try {
-            var _ = client.kv().compact(context.log().last(), /* physical= */ false);
+            var _ = client.kv().compact(context.changeLog().lastRevision(), /* physical= */ false);
         } catch (EtcdException _) {
             // It is compacted already, or the next attempt will do it.
         }
     }
 
     /**
-     * Reports a violation for each overlap of two actions in the members' logs. Returns a summary
-     * of the actions for the report.
+     * Reads the members' logs, and reports a violation wherever two actions of the autopilot
+     * overlap in time. Returns a summary of the actions for the report.
      */
-    public String checkTurns() throws IOException {
+    public String checkNoOverlaps() throws IOException {
         ActionLog actions = new ActionLog();
         for (StoreAccess member : context.members()) {
             // Read as ISO 8859-1, which accepts any byte, because a killed process may have left
@@ -89,7 +89,8 @@ public final class AutopilotCheck {
                 actions.read(member.name(), lines.filter(line -> !line.contains("\"keyspace\":")));
             }
         }
-        actions.overlaps().forEach(text -> context.broken("autopilots act one at a time", text));
+        actions.overlaps()
+                .forEach(text -> context.reportViolation("autopilots act one at a time", text));
         return actions.summary();
     }
 }

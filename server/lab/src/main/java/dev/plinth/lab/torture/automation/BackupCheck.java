@@ -28,24 +28,24 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.random.RandomGenerator;
 
 /**
- * The check of {@code plinth torture --backup}. It notes the cluster's hash at random moments of a
- * round. Afterwards it restores the backup to some of those revisions with {@code plinth util}, and
- * compares the hashes.
+ * The check of {@code plinth torture --backup}. It samples the cluster's hash at random moments of
+ * a round. Afterwards it checks that the backup catches up by itself. Then it restores the backup
+ * to some of those revisions with {@code plinth util}, and compares the hashes.
  */
 public final class BackupCheck implements AutoCloseable {
-    // The promises that a violation names.
-    private static final String SAME_HASH = "a restore has the hash that the cluster had";
-    private static final String CATCHES_UP = "the backup catches up by itself";
-    private static final Duration LIMIT = Duration.ofMinutes(3);
+    // A promise is the text by which the report names a violated guarantee.
+    private static final String SAME_HASH_PROMISE = "a restore has the hash that the cluster had";
+    private static final String CATCH_UP_PROMISE = "the backup catches up by itself";
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(3);
     private static final long RETRY_MILLIS = 500;
-    private static final int SAMPLE_MILLIS_MAX = 2_000;
+    private static final int SAMPLE_PAUSE_MILLIS_MAX = 2_000;
     private static final int RESTORES = 3;
 
     /**
      * A range of revisions that can be restored.
      *
-     * @param history the name of the backup's gapless series of copies and changes that contains
-     *     them
+     * @param history the name of the backup history that contains them. A history is a series of
+     *     full copies and changes without a gap
      */
     private record Range(String history, long first, long last) {
         boolean has(long revision) {
@@ -69,15 +69,15 @@ public final class BackupCheck implements AutoCloseable {
     private final RandomGenerator random;
 
     /**
-     * The noted hashes by their revisions. Of two hashes for a revision, the one after the later
-     * compaction is kept.
+     * The sampled hashes by revision. If a revision is sampled twice, the hash with the higher
+     * compact revision is kept.
      */
     private final Map<Long, StoreHash> samples = new ConcurrentSkipListMap<>();
 
     private final Thread sampler;
 
     /**
-     * Starts to note hashes.
+     * Starts to sample hashes.
      *
      * @param launcher the path of {@code plinth}
      * @param folder the folder for the restored files
@@ -103,7 +103,7 @@ public final class BackupCheck implements AutoCloseable {
         boolean hasKey = false;
         try {
             while (true) {
-                Thread.sleep(random.nextInt(SAMPLE_MILLIS_MAX));
+                Thread.sleep(random.nextInt(SAMPLE_PAUSE_MILLIS_MAX));
                 PlinthClient client = members.get(random.nextInt(members.size())).client();
                 try {
                     if (!hasKey) {
@@ -113,7 +113,9 @@ public final class BackupCheck implements AutoCloseable {
                                 client.kv()
                                         .put(
                                                 Put.of(
-                                                        Bytes.of(StoreCheck.UNRECORDED + "kept"),
+                                                        Bytes.of(
+                                                                StoreCheck.UNRECORDED_PREFIX
+                                                                        + "kept"),
                                                         Bytes.EMPTY));
                         hasKey = true;
                         continue;
@@ -139,12 +141,12 @@ public final class BackupCheck implements AutoCloseable {
      */
     public String check() throws IOException, InterruptedException {
         close();
-        long last = context.log().last();
+        long last = context.changeLog().lastRevision();
         try {
             List<Range> ranges = awaitRevision(last);
             if (ranges.stream().noneMatch(range -> range.last() >= last)) {
-                context.broken(
-                        CATCHES_UP,
+                context.reportViolation(
+                        CATCH_UP_PROMISE,
                         String.format(
                                 Locale.ROOT,
                                 "revision %d cannot be restored although all faults are over; there is %s",
@@ -153,7 +155,8 @@ public final class BackupCheck implements AutoCloseable {
             }
             return compareSome(ranges);
         } catch (ToolFailed e) {
-            context.broken("what the backup lists can be restored", String.valueOf(e.getMessage()));
+            context.reportViolation(
+                    "what the backup lists can be restored", String.valueOf(e.getMessage()));
             return "failed";
         }
     }
@@ -164,13 +167,14 @@ public final class BackupCheck implements AutoCloseable {
      */
     private List<Range> awaitRevision(long revision)
             throws IOException, InterruptedException, ToolFailed {
-        long end = context.clock().getAsLong() + LIMIT.toNanos();
+        long end = context.clock().getAsLong() + CATCH_UP_TIMEOUT.toNanos();
         while (true) {
-            boolean isLate = context.clock().getAsLong() > end;
-            // The metric is only a hint that saves starting the tool.
-            if (isLate || metricsShowBackupOf(revision)) {
+            boolean hasTimedOut = context.clock().getAsLong() > end;
+            // Starting the tool is expensive, so wait until a metric suggests that the revision is
+            // there.
+            if (hasTimedOut || metricsShowBackupOf(revision)) {
                 List<Range> ranges = listRanges();
-                if (isLate || ranges.stream().anyMatch(range -> range.last() >= revision)) {
+                if (hasTimedOut || ranges.stream().anyMatch(range -> range.last() >= revision)) {
                     return ranges;
                 }
             }
@@ -218,9 +222,14 @@ public final class BackupCheck implements AutoCloseable {
         int compared = 0;
         for (int i = 0; i < Math.min(covered.size(), 2 * RESTORES) && compared < RESTORES; i++) {
             StoreHash sample = covered.get(i);
-            List<Range> holders =
+            List<Range> rangesWithSample =
                     ranges.stream().filter(range -> range.has(sample.revision())).toList();
-            compared += compare(sample, holders.get(random.nextInt(holders.size()))) ? 1 : 0;
+            compared +=
+                    restoreAndCompare(
+                                    sample,
+                                    rangesWithSample.get(random.nextInt(rangesWithSample.size())))
+                            ? 1
+                            : 0;
         }
         return String.format(
                 Locale.ROOT,
@@ -233,10 +242,10 @@ public final class BackupCheck implements AutoCloseable {
 
     /**
      * Restores the sample's revision, and reports a violation if its hash differs. Returns false if
-     * the hashes cannot be compared. A hash depends on the last compaction, and a compaction makes
-     * no revision. So the sample may be from before one, and the restore from after it.
+     * the hashes cannot be compared, because a compaction lies between them. A compaction changes
+     * the hash, but not the revision.
      */
-    private boolean compare(StoreHash sample, Range range)
+    private boolean restoreAndCompare(StoreHash sample, Range range)
             throws IOException, InterruptedException, ToolFailed {
         Path file = folder.resolve("restored-" + sample.revision() + ".db");
         var _ =
@@ -255,9 +264,9 @@ public final class BackupCheck implements AutoCloseable {
                         (int) json.get("hash").getAsLong(),
                         json.get("hashRevision").getAsLong(),
                         json.get("compactRevision").getAsLong());
-        // The restore may have a later compaction than the sample. It may have an earlier one only
-        // at the end of a range, because the backup may have ended before the cluster compacted at
-        // that revision.
+        // The restore may include a compaction that came after the sample. It may also lack the
+        // sample's compaction, but only at the end of a range, where the backup may have ended just
+        // before that compaction.
         boolean differsByCompaction =
                 restored.revision() == sample.revision()
                         && (restored.compactRevision() > sample.compactRevision()
@@ -266,8 +275,8 @@ public final class BackupCheck implements AutoCloseable {
         if (differsByCompaction || restored.equals(sample)) {
             Files.delete(file);
         } else {
-            context.broken(
-                    SAME_HASH,
+            context.reportViolation(
+                    SAME_HASH_PROMISE,
                     "the cluster had %s, and %s has %s".formatted(sample, file, restored));
         }
         return !differsByCompaction;
@@ -290,7 +299,7 @@ public final class BackupCheck implements AutoCloseable {
         return output;
     }
 
-    /** Stops noting hashes. */
+    /** Stops sampling hashes. */
     @Override
     public void close() {
         sampler.interrupt();

@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Computes which share of the {@link Probe}s a cluster has served, over one torture round or
- * several. A probe counts only if its member and a majority were connected, which {@link
+ * Computes which share of the test calls ({@link Probe}s) a cluster has served, over one torture
+ * round or several. A probe counts only if its member was connected to a majority, which {@link
  * Connectivity} decides. Not thread-safe.
  */
 public final class Availability {
@@ -19,33 +19,34 @@ public final class Availability {
     public static final List<String> HEADINGS =
             List.of("calls", "counted", "not served", "served", "within 1 s");
 
-    private static final long PROMPT_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long ONE_SECOND_NANOS = Duration.ofSeconds(1).toNanos();
 
     private static final class Tally {
         long counted;
         long served;
-        long servedPromptly;
+        long servedWithinSecond;
 
         void add(Probe probe) {
             counted++;
             served += probe.isServed() ? 1 : 0;
-            servedPromptly += probe.isServed() && probe.nanos() <= PROMPT_NANOS ? 1 : 0;
+            servedWithinSecond +=
+                    probe.isServed() && probe.latencyNanos() <= ONE_SECOND_NANOS ? 1 : 0;
         }
 
         List<String> row(String name) {
             return List.of(
                     name,
-                    number(counted),
-                    number(counted - served),
-                    share(served),
-                    share(servedPromptly));
+                    formatCount(counted),
+                    formatCount(counted - served),
+                    formatPercent(served),
+                    formatPercent(servedWithinSecond));
         }
 
         /**
          * Formats a part of the counted calls as a percentage. It rounds down, so that 100 % means
          * all.
          */
-        String share(long part) {
+        String formatPercent(long part) {
             return counted == 0
                     ? "-"
                     : String.format(
@@ -63,7 +64,7 @@ public final class Availability {
     public Availability add(List<Probe> probes, Connectivity connectivity) {
         sent += probes.size();
         for (Probe probe : probes) {
-            if (connectivity.counts(probe)) {
+            if (connectivity.shouldBeServed(probe)) {
                 total.add(probe);
                 byCall.computeIfAbsent(probe.kind(), _ -> new Tally()).add(probe);
                 Set<Fault.Kind> faults = connectivity.faultsAround(probe);
@@ -80,10 +81,10 @@ public final class Availability {
     public String summary() {
         return "served while a majority was connected: %s, %s of %s calls (%s more did not count)"
                 .formatted(
-                        total.share(total.served),
-                        number(total.served),
-                        number(total.counted),
-                        number(sent - total.counted));
+                        total.formatPercent(total.served),
+                        formatCount(total.served),
+                        formatCount(total.counted),
+                        formatCount(sent - total.counted));
     }
 
     /**
@@ -94,7 +95,7 @@ public final class Availability {
         List<List<String>> rows = new ArrayList<>();
         rows.add(total.row("all"));
         byCall.forEach((kind, tally) -> rows.add(tally.row(kind.word())));
-        byFault.forEach((kind, tally) -> rows.add(tally.row("around " + kind.word())));
+        byFault.forEach((kind, tally) -> rows.add(tally.row("around " + kind.cliName())));
         rows.add(withoutFault.row("around no fault"));
         return rows;
     }
@@ -108,7 +109,7 @@ public final class Availability {
                 .toList();
     }
 
-    private static String number(long value) {
+    private static String formatCount(long value) {
         return String.format(Locale.ROOT, "%,d", value);
     }
 }

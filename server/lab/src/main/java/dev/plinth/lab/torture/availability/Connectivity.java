@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Tells from the injected faults which calls a cluster could have served. It uses neither what a
- * member reports nor the outcome of a call.
+ * Works out from the injected faults which test calls ({@link Probe}s) a cluster could have served.
+ * It uses neither what a member reports nor the outcome of a call.
  *
  * <p>A member is connected unless a fault has disabled it and the tool has not undone that yet. So
  * a member on slow links is connected, and so is one that is starting or catching up.
@@ -18,26 +18,25 @@ import java.util.Set;
  */
 public record Connectivity(List<String> voters, List<Disturbance> faults) {
     /**
-     * A call is around a fault from this long before the fault, which also hits the calls that are
-     * under way when it begins.
+     * A fault can affect calls that began up to this long before it, because they may still run.
      */
     private static final long BEFORE_NANOS = Duration.ofSeconds(1).toNanos();
 
-    /** A call is around a fault until this long after the fault was undone. */
+    /** A fault can affect calls that begin up to this long after it was undone. */
     private static final long AFTER_NANOS = Duration.ofSeconds(2).toNanos();
 
     /**
-     * Whether a call counts: from the time when it was due until its deadline, its member and a
-     * majority of the voters were connected at every moment.
+     * Whether the call's member and a majority of the voters were connected at every moment from
+     * when the call was due until its deadline.
      */
-    boolean counts(Probe probe) {
-        long deadline = probe.at() + Probe.DEADLINE.toNanos();
+    boolean shouldBeServed(Probe probe) {
+        long deadline = probe.dueNanos() + Probe.DEADLINE.toNanos();
         // A member can lose its connection only when a fault begins, so only those times need a
         // test.
-        return isInMajority(probe.member(), probe.at())
+        return isInMajority(probe.member(), probe.dueNanos())
                 && faults.stream()
                         .mapToLong(Disturbance::begin)
-                        .filter(begin -> begin > probe.at() && begin < deadline)
+                        .filter(begin -> begin > probe.dueNanos() && begin < deadline)
                         .allMatch(begin -> isInMajority(probe.member(), begin));
     }
 
@@ -49,21 +48,21 @@ public record Connectivity(List<String> voters, List<Disturbance> faults) {
 
     private boolean isConnected(String member, long time) {
         return faults.stream()
-                .filter(each -> each.begin() <= time && time < each.lifted())
+                .filter(each -> each.begin() <= time && time < each.undoneAt())
                 .filter(each -> each.kind().disablesVictim())
                 // A flood exhausts the quota, and then all members must refuse writes.
                 .noneMatch(each -> each.member().equals(member) || each.kind() == Fault.Kind.FLOOD);
     }
 
     /**
-     * Returns the kinds of the faults, at any member, that were around a call, and so may have
-     * affected it.
+     * Returns the kinds of the faults, at any member, that were close enough in time to affect a
+     * call.
      */
     Set<Fault.Kind> faultsAround(Probe probe) {
         Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
         for (Disturbance each : faults) {
-            if (each.begin() <= probe.at() + BEFORE_NANOS
-                    && probe.at() - AFTER_NANOS < each.lifted()) {
+            if (each.begin() <= probe.dueNanos() + BEFORE_NANOS
+                    && probe.dueNanos() - AFTER_NANOS < each.undoneAt()) {
                 kinds.add(each.kind());
             }
         }

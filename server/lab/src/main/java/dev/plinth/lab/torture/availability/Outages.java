@@ -13,9 +13,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Groups the {@link Probe}s that a cluster should have served, but did not, into outages. The
- * report of a torture round says when and at which member each outage was, so that its cause can be
- * found.
+ * Finds the outages of a torture round. An outage is a series of test calls ({@link Probe}s) that
+ * one member should have served, but did not. The round's report says when and at which member each
+ * outage was, so that its cause can be found.
  */
 public final class Outages {
     /** Failures at one member belong to one outage if they are no further apart than this. */
@@ -33,14 +33,14 @@ public final class Outages {
      */
     public static List<String> describe(List<Probe> probes, Connectivity connectivity) {
         List<List<Probe>> outages = new ArrayList<>();
-        Map<String, List<Probe>> lastAtMember = new HashMap<>();
+        Map<String, List<Probe>> lastOutageByMember = new HashMap<>();
         for (Probe probe : probes) {
-            if (!probe.isServed() && connectivity.counts(probe)) {
-                List<Probe> outage = lastAtMember.get(probe.member());
-                if (outage == null || probe.at() - outage.getLast().at() > GAP_NANOS) {
+            if (!probe.isServed() && connectivity.shouldBeServed(probe)) {
+                List<Probe> outage = lastOutageByMember.get(probe.member());
+                if (outage == null || probe.dueNanos() - outage.getLast().dueNanos() > GAP_NANOS) {
                     outage = new ArrayList<>();
                     outages.add(outage);
-                    lastAtMember.put(probe.member(), outage);
+                    lastOutageByMember.put(probe.member(), outage);
                 }
                 outage.add(probe);
             }
@@ -55,8 +55,8 @@ public final class Outages {
                 Locale.ROOT,
                 "not served at %s from %.1f s to %.1f s: %s (%s)",
                 outage.getFirst().member(),
-                outage.getFirst().at() / 1e9,
-                outage.getLast().at() / 1e9,
+                outage.getFirst().dueNanos() / 1e9,
+                outage.getLast().dueNanos() / 1e9,
                 counts.entrySet().stream()
                         .map(each -> each.getValue() + " " + each.getKey().word())
                         .collect(joining(", ")),

@@ -5,14 +5,14 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call with which the {@link Prober} measures the availability of a member during a torture
- * round, and its outcome.
+ * One call and its outcome. The {@link AvailabilityProber} makes such calls during a torture round,
+ * to measure the availability of a member.
  *
- * @param at when it was due, in nanoseconds since the start of the round
- * @param nanos how long it took
+ * @param dueNanos when it was due, in nanoseconds since the start of the round
  * @param error null if it was served before its deadline
  */
-public record Probe(Kind kind, String member, long at, long nanos, @Nullable String error) {
+public record Probe(
+        Kind kind, String member, long dueNanos, long latencyNanos, @Nullable String error) {
     /** How long a probe may take: etcdctl's default for {@code --command-timeout}. */
     static final Duration DEADLINE = Duration.ofSeconds(5);
 

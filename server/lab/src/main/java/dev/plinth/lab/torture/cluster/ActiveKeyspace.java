@@ -26,13 +26,13 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
      * Waits until the keyspace has exactly the cluster's members, and each of them knows that. No
      * member may be added or removed meanwhile.
      *
-     * @return what is still wrong after {@link Eventually#LIMIT}; otherwise null
+     * @return what is still wrong after {@link Eventually#TIMEOUT}; otherwise null
      */
-    public @Nullable String awaitWhole() throws InterruptedException {
+    public @Nullable String awaitAllReplicas() throws InterruptedException {
         for (TortureMember member : members) {
-            String complaint = Eventually.await(() -> flawAt(member));
-            if (complaint != null) {
-                return "keyspace %s at %s: %s".formatted(name(), member, complaint);
+            String problem = Eventually.awaitNoProblem(() -> problemAt(member));
+            if (problem != null) {
+                return "keyspace %s at %s: %s".formatted(name(), member, problem);
             }
         }
         return null;
@@ -42,12 +42,12 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
      * Says what is wrong at this member. Returns null if the member serves the keyspace, and the
      * keyspace's member list there matches the cluster's.
      */
-    public @Nullable String flawAt(TortureMember member) {
+    public @Nullable String problemAt(TortureMember member) {
         try (PlinthClient mainClient = member.newClient(member.clientPort());
                 PlinthClient keyspaceClient = member.newClient(port())) {
             List<ClusterMember> replicas = keyspaceClient.cluster().members();
             List<ClusterMember> cluster = mainClient.cluster().members();
-            return follows(replicas, cluster)
+            return matchesCluster(replicas, cluster)
                     ? null
                     : "it has the members %s, and the cluster %s".formatted(replicas, cluster);
         }
@@ -57,14 +57,15 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
      * Whether the keyspace has exactly one replica on each member of the cluster, which is a
      * learner if the member is one.
      */
-    static boolean follows(List<ClusterMember> replicas, List<ClusterMember> cluster) {
+    static boolean matchesCluster(List<ClusterMember> replicas, List<ClusterMember> cluster) {
         return replicas.size() == cluster.size()
                 && cluster.stream()
-                        .allMatch(member -> replicas.stream().anyMatch(each -> isOn(each, member)));
+                        .allMatch(member ->
+                                replicas.stream().anyMatch(each -> matchesMember(each, member)));
     }
 
-    private static boolean isOn(ClusterMember replica, ClusterMember member) {
-        return ReplicaIds.isOn(replica.id(), member.id())
+    private static boolean matchesMember(ClusterMember replica, ClusterMember member) {
+        return ReplicaIds.isOnMember(replica.id(), member.id())
                 && replica.isLearner() == member.isLearner();
     }
 }

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record AutomationSettings(boolean hasAutopilot, @Nullable BackupFolder backup) {
     /**
-     * The quota with the autopilot. It is small enough to be reached within seconds, and three
-     * times the live data of any traffic.
+     * The database's quota when the autopilot is on. It is small enough to be reached within
+     * seconds, but still three times the live data of any workload.
      */
     public static final int QUOTA_BYTES = 16 << 20;
 

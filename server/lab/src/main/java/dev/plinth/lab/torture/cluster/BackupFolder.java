@@ -12,16 +12,16 @@ import java.nio.file.StandardCopyOption;
  */
 public final class BackupFolder {
     private final Path link;
-    private final Path working;
-    private final Path broken;
+    private final Path realFolder;
+    private final Path plainFile;
     private int outages;
 
     /** Creates the backup's folder, the plain file and the link in a round's folder. */
     public BackupFolder(Path folder) throws IOException {
         link = folder.resolve("backup");
-        working = Files.createDirectories(folder.resolve("backup-files"));
-        broken = Files.createFile(folder.resolve("backup-outage"));
-        Files.createSymbolicLink(link, working.getFileName());
+        realFolder = Files.createDirectories(folder.resolve("backup-files"));
+        plainFile = Files.createFile(folder.resolve("backup-outage"));
+        Files.createSymbolicLink(link, realFolder.getFileName());
     }
 
     public String url() {
@@ -29,16 +29,15 @@ public final class BackupFolder {
         return link.toUri().toString().replaceFirst("/$", "");
     }
 
-    /** Begins an outage. Outages may overlap. */
-    public synchronized void fail() throws IOException {
+    /** Outages may overlap. */
+    public synchronized void beginOutage() throws IOException {
         outages++;
-        pointTo(broken);
+        pointTo(plainFile);
     }
 
-    /** Ends an outage. */
-    public synchronized void mend() throws IOException {
+    public synchronized void endOutage() throws IOException {
         if (--outages == 0) {
-            pointTo(working);
+            pointTo(realFolder);
         }
     }
 

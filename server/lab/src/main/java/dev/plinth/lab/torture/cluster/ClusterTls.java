@@ -27,14 +27,14 @@ import javax.net.ssl.TrustManagerFactory;
 final class ClusterTls {
     static final String HOST = "127.0.0.1";
 
-    private final LoopbackCertificate own;
+    private final LoopbackCertificate identity;
     private final SSLContext context;
 
     /** Makes a key and its certificate in the folder. */
     ClusterTls(Path folder, List<String> hosts) throws IOException {
-        own = LoopbackCertificate.make(folder, hosts);
+        identity = LoopbackCertificate.make(folder, hosts);
         try {
-            context = context(own.certificate(), own.key());
+            context = context(identity.certificate(), identity.key());
         } catch (GeneralSecurityException | PemException e) {
             throw new IOException("cannot use the certificate in " + folder + ": " + e, e);
         }
@@ -61,27 +61,27 @@ final class ClusterTls {
 
     /** Returns the TLS flags of a member. */
     List<String> flags() {
-        return own.memberFlags();
+        return identity.memberFlags();
     }
 
     TlsConfig forClients() {
-        return own.forClients();
+        return identity.forClients();
     }
 
     TlsFiles forTools() {
         return new TlsFiles(
-                own.certificate(),
-                own.certificate(),
-                own.key(),
+                identity.certificate(),
+                identity.certificate(),
+                identity.key(),
                 /* serverName= */ null,
                 /* skipsVerification= */ false);
     }
 
     List<String> ctlFlags() {
         return List.of(
-                "--cacert=" + own.certificate(),
-                "--cert=" + own.certificate(),
-                "--key=" + own.key());
+                "--cacert=" + identity.certificate(),
+                "--cert=" + identity.certificate(),
+                "--key=" + identity.key());
     }
 
     /**

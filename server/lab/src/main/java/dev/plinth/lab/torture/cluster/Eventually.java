@@ -10,34 +10,34 @@ import org.jspecify.annotations.Nullable;
  * that must hold sooner or later, so that a busy machine causes no false violation.
  */
 public final class Eventually {
-    public static final Duration LIMIT = Duration.ofMinutes(3);
+    public static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     private static final long RETRY_MILLIS = 250;
 
-    /** One attempt of the check. If a call fails, its error message counts as the complaint. */
+    /** One attempt of the check. If a call fails, its error message counts as the problem. */
     @FunctionalInterface
     public interface Attempt {
         /** Returns what is still wrong; null if nothing is. */
-        @Nullable String complaint() throws IOException, InterruptedException;
+        @Nullable String findProblem() throws IOException, InterruptedException;
     }
 
     private Eventually() {}
 
     /**
-     * Returns null once the attempt has no complaint, or its last complaint when {@link #LIMIT} has
+     * Returns null once an attempt finds no problem, or the last problem when {@link #TIMEOUT} has
      * passed.
      */
-    public static @Nullable String await(Attempt attempt) throws InterruptedException {
-        long end = System.nanoTime() + LIMIT.toNanos();
+    public static @Nullable String awaitNoProblem(Attempt attempt) throws InterruptedException {
+        long end = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {
-            String complaint;
+            String problem;
             try {
-                complaint = attempt.complaint();
+                problem = attempt.findProblem();
             } catch (EtcdException | IOException e) {
-                complaint = String.valueOf(e.getMessage());
+                problem = String.valueOf(e.getMessage());
             }
-            if (complaint == null || System.nanoTime() - end > 0) {
-                return complaint;
+            if (problem == null || System.nanoTime() - end > 0) {
+                return problem;
             }
             Thread.sleep(RETRY_MILLIS);
         }

@@ -46,15 +46,15 @@ public final class FreezableDisk extends PrivateMount {
         if (!isRoot()) {
             throw new IOException("only root may mount and freeze a file system");
         }
-        return holder(folder, SCRIPT).start();
+        return holderBuilder(folder, SCRIPT).start();
     }
 
     /** Blocks all writes until {@link #thaw}. Reads still work. */
     void freeze() throws IOException {
-        ask("--freeze");
+        sendToHolder("--freeze");
     }
 
     void thaw() throws IOException {
-        ask("--unfreeze");
+        sendToHolder("--unfreeze");
     }
 }

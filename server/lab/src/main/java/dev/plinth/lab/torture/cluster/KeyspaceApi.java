@@ -26,13 +26,13 @@ import org.jspecify.annotations.Nullable;
 public record KeyspaceApi(TortureMember member) {
     public static final long QUOTA_BYTES = 2L << 30;
 
-    private static final Duration REPORT_LIMIT = Duration.ofSeconds(6);
-    private static final Duration CHANGE_LIMIT = Duration.ofSeconds(20);
+    private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(6);
+    private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(20);
 
     /** Returns the member's report on all keyspaces. */
     public MemberReport report(MemberReport.Detail detail) throws IOException {
         MemberReport.Request request = new MemberReport.Request(/* keyspace= */ "", detail);
-        return call(KeyspaceCalls.REPORT, request, REPORT_LIMIT, MemberReport.class);
+        return call(KeyspaceCalls.REPORT, request, REPORT_TIMEOUT, MemberReport.class);
     }
 
     /** Returns a report that contains every change which was acknowledged before this call. */
@@ -68,7 +68,7 @@ public record KeyspaceApi(TortureMember member) {
         return change(ChangeRequest.Action.UNDELETE, name, id, /* settings= */ null, Duration.ZERO);
     }
 
-    /** Replaces this member's replica. */
+    /** Replaces this member's replica of the keyspace. */
     public Outcome repair(String name) throws IOException {
         return change(
                 ChangeRequest.Action.REPAIR,
@@ -99,19 +99,19 @@ public record KeyspaceApi(TortureMember member) {
                         /* content= */ null,
                         /* ownServerNames= */ List.of(""),
                         /* force= */ false);
-        return call(KeyspaceCalls.CHANGE, change, CHANGE_LIMIT, Outcome.class);
+        return call(KeyspaceCalls.CHANGE, change, CHANGE_TIMEOUT, Outcome.class);
     }
 
     private <T> T call(
             MethodDescriptor<StringValue, StringValue> method,
             Object request,
-            Duration limit,
+            Duration timeout,
             Class<T> type)
             throws IOException {
-        if (!member.runs()) {
+        if (!member.isRunning()) {
             throw new IOException(member + " is down");
         }
-        long nanos = limit.toNanos();
+        long nanos = timeout.toNanos();
         ClientSettings settings =
                 new ClientSettings(
                         List.of(member.clientUrl()),
@@ -127,7 +127,7 @@ public record KeyspaceApi(TortureMember member) {
                         /* token= */ "");
         try (EtcdClient client = EtcdClient.connect(settings)) {
             Deadline deadline = Deadline.after(nanos, TimeUnit.NANOSECONDS);
-            return MemberRequests.askKeyspaces(client, method, request, deadline, type);
+            return MemberRequests.callKeyspaceService(client, method, request, deadline, type);
         } catch (CallFailure e) {
             throw new IOException(member + ": " + e.text(), e);
         }

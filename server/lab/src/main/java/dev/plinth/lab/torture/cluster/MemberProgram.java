@@ -13,15 +13,15 @@ import java.util.regex.Pattern;
  * knows.
  *
  * @param name the program's name in reports
- * @param words the command, to which etcd's flags are added
+ * @param commandWords the command, to which etcd's flags are added
  * @param help the output of {@code --help}
  * @param version the version of etcd that it is or emulates, such as 3.5; empty if it does not say
  */
-public record MemberProgram(String name, List<String> words, String help, String version) {
+public record MemberProgram(String name, List<String> commandWords, String help, String version) {
     private static final Pattern VERSION = Pattern.compile("etcd Version: ([0-9]+\\.[0-9]+)");
 
     /** Splits a command at its spaces. */
-    public static List<String> words(String command) {
+    public static List<String> splitCommand(String command) {
         return Arrays.asList(command.strip().split("\\s+"));
     }
 
@@ -30,24 +30,24 @@ public record MemberProgram(String name, List<String> words, String help, String
      *
      * @throws IOException if it cannot be started, or does not have etcd's flags
      */
-    public static MemberProgram of(String name, List<String> words)
+    public static MemberProgram of(String name, List<String> commandWords)
             throws IOException, InterruptedException {
-        String help = output(words, "--help");
+        String help = output(commandWords, "--help");
         if (!help.contains("--initial-cluster")) {
             throw new IOException(
                     "\"%s --help\" does not list etcd's flags: %s"
                             .formatted(
-                                    String.join(" ", words),
+                                    String.join(" ", commandWords),
                                     help.lines().findFirst().orElse("it prints nothing")));
         }
-        Matcher version = VERSION.matcher(output(words, "--version"));
+        Matcher version = VERSION.matcher(output(commandWords, "--version"));
         return new MemberProgram(
-                name, List.copyOf(words), help, version.find() ? version.group(1) : "");
+                name, List.copyOf(commandWords), help, version.find() ? version.group(1) : "");
     }
 
-    private static String output(List<String> words, String flag)
+    private static String output(List<String> commandWords, String flag)
             throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(words);
+        List<String> command = new ArrayList<>(commandWords);
         command.add(flag);
         Process process =
                 new ProcessBuilder(command)
@@ -65,7 +65,7 @@ public record MemberProgram(String name, List<String> words, String help, String
     }
 
     /** Whether the program's help lists this flag, such as {@code --take-over}. */
-    public boolean has(String flag) {
+    public boolean hasFlag(String flag) {
         return help.contains(flag + " ");
     }
 
@@ -73,7 +73,9 @@ public record MemberProgram(String name, List<String> words, String help, String
      * Returns those of the flags that the program has, because older versions lack some. Each flag
      * must have the form {@code --name=value}.
      */
-    List<String> supported(List<String> flags) {
-        return flags.stream().filter(flag -> has(flag.substring(0, flag.indexOf('=')))).toList();
+    List<String> filterSupported(List<String> flags) {
+        return flags.stream()
+                .filter(flag -> hasFlag(flag.substring(0, flag.indexOf('='))))
+                .toList();
     }
 }

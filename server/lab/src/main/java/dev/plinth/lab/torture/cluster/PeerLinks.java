@@ -14,18 +14,18 @@ import java.util.concurrent.TimeUnit;
  * connection's buffers and arrives when the link heals, as after somebody unplugged a cable for a
  * while. Thread-safe.
  *
- * <p>A link has one direction. A proxy names it by three parameters: {@code fromId}, the ID of the
- * member that has opened a connection; {@code to}, the name of the member that has accepted it; and
- * {@code isBack}, whether the data flows back to the member that has opened it.
+ * <p>A link has one direction. The methods for proxies select it with three parameters. The member
+ * with the ID {@code fromId} has opened a connection to the member named {@code to}. {@code isBack}
+ * is false for the link in that direction, and true for the opposite one.
  */
 public final class PeerLinks {
     private record Link(String from, String to) {}
 
-    private record Slow(Set<String> members, Slowdown slowdown) {}
+    private record ActiveSlowdown(Set<String> members, Slowdown slowdown) {}
 
-    private final Set<Link> cut = new HashSet<>();
+    private final Set<Link> cutLinks = new HashSet<>();
     private final Map<Link, Long> delays = new HashMap<>();
-    private final List<Slow> slow = new ArrayList<>();
+    private final List<ActiveSlowdown> slowdowns = new ArrayList<>();
 
     /**
      * For each link with a limited rate, the time at which it will have carried all bytes queued so
@@ -39,7 +39,7 @@ public final class PeerLinks {
      * Registers the name of a member. Members identify themselves by their id, in hexadecimal
      * digits.
      */
-    synchronized void named(String id, String member) {
+    synchronized void registerName(String id, String member) {
         nameOfId.put(id, member);
     }
 
@@ -47,16 +47,16 @@ public final class PeerLinks {
      * Returns the name of the member with this ID; empty if it is not registered yet. That member's
      * links then count as open.
      */
-    synchronized String name(String id) {
+    synchronized String nameOf(String id) {
         return nameOfId.getOrDefault(id, "");
     }
 
     public synchronized void cut(String from, String to) {
-        cut.add(new Link(from, to));
+        cutLinks.add(new Link(from, to));
     }
 
     public synchronized void heal(String from, String to) {
-        cut.remove(new Link(from, to));
+        cutLinks.remove(new Link(from, to));
         notifyAll();
     }
 
@@ -69,20 +69,20 @@ public final class PeerLinks {
      * Slows all links from and to these members. If several slowdowns apply to a link, the longest
      * delay and the lowest rate count.
      */
-    public synchronized void slowDown(Set<String> members, Slowdown slowdown) {
-        slow.add(new Slow(members, slowdown));
+    public synchronized void addSlowdown(Set<String> members, Slowdown slowdown) {
+        slowdowns.add(new ActiveSlowdown(members, slowdown));
     }
 
-    /** Undoes one call of {@link #slowDown}. */
-    public synchronized void speedUp(Set<String> members, Slowdown slowdown) {
-        slow.remove(new Slow(members, slowdown));
+    /** Undoes one call of {@link #addSlowdown}. */
+    public synchronized void removeSlowdown(Set<String> members, Slowdown slowdown) {
+        slowdowns.remove(new ActiveSlowdown(members, slowdown));
     }
 
     private Slowdown slowdown(Link link) {
         Slowdown worst = Slowdown.NONE;
-        for (Slow each : slow) {
+        for (ActiveSlowdown each : slowdowns) {
             if (each.members.contains(link.from) || each.members.contains(link.to)) {
-                worst = worst.worst(each.slowdown);
+                worst = worst.combinedWith(each.slowdown);
             }
         }
         return worst;
@@ -99,7 +99,8 @@ public final class PeerLinks {
      * @param now the current time in nanoseconds
      * @return the nanoseconds until the link has carried them
      */
-    synchronized long reserve(String fromId, String to, boolean isBack, int bytes, long now) {
+    synchronized long reserveBandwidth(
+            String fromId, String to, boolean isBack, int bytes, long now) {
         Link link = link(fromId, to, isBack);
         // The wait for the earlier bytes, plus bytes / bytesPerSecond in nanoseconds.
         long wait =
@@ -116,18 +117,18 @@ public final class PeerLinks {
     }
 
     private Link link(String fromId, String to, boolean isBack) {
-        return isBack ? new Link(to, name(fromId)) : new Link(name(fromId), to);
+        return isBack ? new Link(to, nameOf(fromId)) : new Link(nameOf(fromId), to);
     }
 
     synchronized void healAll() {
-        cut.clear();
+        cutLinks.clear();
         notifyAll();
     }
 
     /** Waits while the link is cut. */
     synchronized void awaitOpen(String fromId, String to, boolean isBack)
             throws InterruptedException {
-        while (cut.contains(link(fromId, to, isBack))) {
+        while (cutLinks.contains(link(fromId, to, isBack))) {
             wait();
         }
     }

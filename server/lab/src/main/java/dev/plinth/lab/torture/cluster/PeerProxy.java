@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A TCP proxy in front of one member's peer port, through which a torture round injects network
  * faults. It forwards the connections of the other members, and holds back or slows their bytes as
- * the {@link PeerLinks} say. The first request of each connection names the sender.
+ * the {@link PeerLinks} say. The first request of each connection names the sender. The flag {@code
+ * isBack} marks the return direction, from the member to the peer that has connected.
  */
 final class PeerProxy implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
@@ -40,14 +41,14 @@ final class PeerProxy implements AutoCloseable {
     private final int port;
     private final int targetPort;
     private final @Nullable ClusterTls tls;
-    private final Set<Connection> open = ConcurrentHashMap.newKeySet();
+    private final Set<Connection> openConnections = ConcurrentHashMap.newKeySet();
 
     /** The names of the peers whose connections are reset. */
-    private final Set<String> refused = ConcurrentHashMap.newKeySet();
+    private final Set<String> refusedPeers = ConcurrentHashMap.newKeySet();
 
-    private volatile @Nullable Listening listening;
+    private volatile @Nullable Listener currentListener;
 
-    private record Listening(ServerSocket socket, Thread acceptor) {}
+    private record Listener(ServerSocket socket, Thread acceptor) {}
 
     /** A peer's connection to the proxy, and the proxy's matching connection to the member. */
     private final class Connection {
@@ -55,7 +56,7 @@ final class PeerProxy implements AutoCloseable {
         final Socket server = new Socket();
 
         /** The id of the peer; empty until its first request has arrived. */
-        volatile String sender = "";
+        volatile String senderId = "";
 
         Connection(Socket peer) {
             this.peer = peer;
@@ -65,7 +66,7 @@ final class PeerProxy implements AutoCloseable {
         void end(boolean isReset) {
             // Only the first call counts. The threads in pump() call this too when they notice a
             // reset, and must not turn it into an orderly close.
-            if (!open.remove(this)) {
+            if (!openConnections.remove(this)) {
                 return;
             }
             for (Socket each : List.of(peer, server)) {
@@ -97,44 +98,46 @@ final class PeerProxy implements AutoCloseable {
 
     /** Opens the port unless it is open. */
     void listen() throws IOException {
-        if (listening == null) {
+        if (currentListener == null) {
             ServerSocket socket =
                     new ServerSocket(port, /* backlog= */ 50, InetAddress.getLoopbackAddress());
-            listening = new Listening(socket, Thread.ofVirtual().start(() -> accept(socket)));
+            currentListener = new Listener(socket, Thread.ofVirtual().start(() -> accept(socket)));
         }
     }
 
     /** Closes the port until {@link #listen}, and resets all connections. */
     void refuseAll() throws InterruptedException {
-        Listening last = listening;
+        Listener last = currentListener;
         closePort();
         if (last != null) {
-            // Until this thread has left accept(), the port is not free and a connection may be
+            // Until the acceptor has left accept(), the port is not free and a connection may be
             // added.
             last.acceptor.join();
         }
-        open.forEach(each -> each.end(/* isReset= */ true));
+        openConnections.forEach(each -> each.end(/* isReset= */ true));
     }
 
     /** Resets a peer's connections until {@link #admit}. The port stays open for the others. */
     void refuse(String peer) {
-        refused.add(peer);
-        open.stream().filter(this::isRefused).forEach(each -> each.end(/* isReset= */ true));
+        refusedPeers.add(peer);
+        openConnections.stream()
+                .filter(this::isRefused)
+                .forEach(each -> each.end(/* isReset= */ true));
     }
 
     void admit(String peer) {
-        refused.remove(peer);
+        refusedPeers.remove(peer);
     }
 
     private boolean isRefused(Connection connection) {
-        return refused.contains(network.name(connection.sender));
+        return refusedPeers.contains(network.nameOf(connection.senderId));
     }
 
     private void accept(ServerSocket listener) {
         while (!listener.isClosed()) {
             try {
                 Connection connection = new Connection(listener.accept());
-                open.add(connection);
+                openConnections.add(connection);
                 var _ = Thread.ofVirtual().start(() -> forward(connection));
             } catch (IOException _) {
                 // Either the port is closed, or the peer disconnected and will retry.
@@ -155,14 +158,14 @@ final class PeerProxy implements AutoCloseable {
                             ? connection.peer
                             : tls.secure(connection.peer, /* isAccepted= */ true);
             byte[] head = readHead(peer.getInputStream());
-            connection.sender = sender(head);
+            connection.senderId = sender(head);
             if (isRefused(connection)) {
                 connection.end(/* isReset= */ true);
                 return;
             }
             TimeUnit.NANOSECONDS.sleep(
-                    network.delayNanos(connection.sender, member, /* isBack= */ false));
-            network.awaitOpen(connection.sender, member, /* isBack= */ false);
+                    network.delayNanos(connection.senderId, member, /* isBack= */ false));
+            network.awaitOpen(connection.senderId, member, /* isBack= */ false);
             connection.server.connect(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
             Socket server =
@@ -203,18 +206,15 @@ final class PeerProxy implements AutoCloseable {
         return sender.find() ? sender.group(1) : "";
     }
 
-    /**
-     * Copies one direction of a connection until it ends. {@code isBack} is true for the direction
-     * from the member to the peer.
-     */
+    /** Copies one direction of a connection until it ends. */
     private void pump(Connection connection, Socket from, Socket to, boolean isBack) {
         DelayLine line = new DelayLine();
         Thread reader =
-                Thread.ofVirtual().start(() -> readIntoLine(connection, from, line, isBack));
+                Thread.ofVirtual().start(() -> readIntoDelayLine(connection, from, line, isBack));
         try {
             OutputStream out = to.getOutputStream();
             for (byte[] bytes = line.take(); bytes.length > 0; bytes = line.take()) {
-                network.awaitOpen(connection.sender, member, isBack);
+                network.awaitOpen(connection.senderId, member, isBack);
                 write(connection, out, bytes, isBack);
             }
         } catch (IOException _) {
@@ -232,18 +232,19 @@ final class PeerProxy implements AutoCloseable {
         int sent = 0;
         while (sent < bytes.length) {
             int count = bytes.length - sent;
-            if (network.isLimited(connection.sender, member, isBack)) {
+            if (network.isLimited(connection.senderId, member, isBack)) {
                 count = Math.min(count, PACKET_BYTES);
                 TimeUnit.NANOSECONDS.sleep(
-                        network.reserve(
-                                connection.sender, member, isBack, count, System.nanoTime()));
+                        network.reserveBandwidth(
+                                connection.senderId, member, isBack, count, System.nanoTime()));
             }
             out.write(bytes, sent, count);
             sent += count;
         }
     }
 
-    private void readIntoLine(Connection connection, Socket from, DelayLine line, boolean isBack) {
+    private void readIntoDelayLine(
+            Connection connection, Socket from, DelayLine line, boolean isBack) {
         byte[] buffer = new byte[BUFFER_BYTES];
         try {
             int count;
@@ -251,7 +252,7 @@ final class PeerProxy implements AutoCloseable {
                 count = readOrEnd(from, buffer);
                 line.add(
                         Arrays.copyOf(buffer, count),
-                        network.delayNanos(connection.sender, member, isBack));
+                        network.delayNanos(connection.senderId, member, isBack));
             } while (count > 0);
         } catch (InterruptedException _) {
             // The connection has ended.
@@ -268,8 +269,8 @@ final class PeerProxy implements AutoCloseable {
     }
 
     private void closePort() {
-        Listening last = listening;
-        listening = null;
+        Listener last = currentListener;
+        currentListener = null;
         try {
             if (last != null) {
                 last.socket.close();
@@ -282,6 +283,6 @@ final class PeerProxy implements AutoCloseable {
     @Override
     public void close() {
         closePort();
-        open.forEach(each -> each.end(/* isReset= */ false));
+        openConnections.forEach(each -> each.end(/* isReset= */ false));
     }
 }

@@ -12,17 +12,17 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * A file system for a member's data in its own mount namespace, with which a torture round injects
- * disk faults. Only processes that are started inside can see it, and it disappears when they and
- * the holder have exited. The holder is a shell that mounts the file system and lives until this
- * process closes its standard input, or dies.
+ * disk faults. The <em>holder</em> is a shell that mounts the file system, and lives until this JVM
+ * closes the shell's input or dies. Only processes that are started inside the namespace can see
+ * the file system. It disappears when they and the holder have exited.
  */
 abstract class PrivateMount implements AutoCloseable {
     /** What the holder prints when a step has succeeded. */
     static final String DONE = "done";
 
-    private static final long END_SECONDS = 10;
+    private static final long EXIT_TIMEOUT_SECONDS = 10;
 
-    private final Path folder;
+    private final Path mountPoint;
     private final Process holder;
     private final boolean isRoot;
 
@@ -31,8 +31,8 @@ abstract class PrivateMount implements AutoCloseable {
      *
      * @throws IOException with the reason if it cannot
      */
-    PrivateMount(Path folder, Process holder) throws IOException {
-        this.folder = folder;
+    PrivateMount(Path mountPoint, Process holder) throws IOException {
+        this.mountPoint = mountPoint;
         this.holder = holder;
         this.isRoot = isRoot();
         try {
@@ -52,20 +52,20 @@ abstract class PrivateMount implements AutoCloseable {
      *
      * @param script the shell script that the holder runs. It gets the mount point as {@code $1}
      */
-    static ProcessBuilder holder(Path folder, String script) throws IOException {
-        Files.createDirectories(folder);
+    static ProcessBuilder holderBuilder(Path mountPoint, String script) throws IOException {
+        Files.createDirectories(mountPoint);
         // setsid gives the holder a session of its own, so that it survives a signal to this
         // process's group, and can clean up.
         List<String> command = new ArrayList<>(List.of("setsid", "unshare", "--mount"));
         if (!isRoot()) {
             command.addAll(List.of("--user", "--map-root-user"));
         }
-        command.addAll(List.of("/bin/sh", "-c", script, "holder", folder.toString()));
+        command.addAll(List.of("/bin/sh", "-c", script, "holder", mountPoint.toString()));
         return new ProcessBuilder(command).redirectErrorStream(true);
     }
 
     /** Sends the holder a line, and waits for its response. */
-    final void ask(String line) throws IOException {
+    final void sendToHolder(String line) throws IOException {
         holder.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
         holder.getOutputStream().flush();
         awaitDone();
@@ -79,8 +79,8 @@ abstract class PrivateMount implements AutoCloseable {
     }
 
     /** The mount point, as processes inside the namespace see it. */
-    final Path folder() {
-        return folder;
+    final Path mountPoint() {
+        return mountPoint;
     }
 
     /** Translates a path inside the namespace to one that this process can open. */
@@ -89,7 +89,7 @@ abstract class PrivateMount implements AutoCloseable {
     }
 
     /** The command prefix that starts a process inside the namespace. */
-    final List<String> entry() {
+    final List<String> nsenterPrefix() {
         List<String> words =
                 new ArrayList<>(
                         List.of(
@@ -111,7 +111,7 @@ abstract class PrivateMount implements AutoCloseable {
     public final void close() {
         try {
             holder.getOutputStream().close();
-            var _ = holder.waitFor(END_SECONDS, TimeUnit.SECONDS);
+            var _ = holder.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (IOException _) {
             // The holder has exited already.
         } catch (InterruptedException _) {

@@ -5,10 +5,10 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Kills the processes that it started when this process dies, no matter how. A shell reads their
- * ids from a pipe and kills those that still run when the pipe breaks. A line {@code + ID} says
- * that a process has started, and {@code - ID} that it has ended. The shell ignores the signals
- * that a terminal sends to everything that runs in it. Thread-safe.
+ * Starts child processes that are killed when this JVM dies, no matter how. A shell reads their ids
+ * from a pipe, and kills those that still run when the pipe breaks. A line {@code + ID} says that a
+ * process has started, and {@code - ID} that it has ended. The shell ignores a terminal's signals,
+ * such as that of Ctrl-C. Thread-safe.
  */
 public final class ProcessReaper implements AutoCloseable {
     private static final String SCRIPT =

@@ -14,7 +14,7 @@ public record Slowdown(Duration delay, long bytesPerSecond) {
     public static final Slowdown NONE = new Slowdown(Duration.ZERO, Long.MAX_VALUE);
 
     /** The longer delay and the lower rate of the two. */
-    Slowdown worst(Slowdown other) {
+    Slowdown combinedWith(Slowdown other) {
         return new Slowdown(
                 delay.compareTo(other.delay) > 0 ? delay : other.delay,
                 Math.min(bytesPerSecond, other.bytesPerSecond));

@@ -11,7 +11,7 @@ import java.util.Locale;
  * using up the user's disk space.
  */
 public final class SmallDisk extends PrivateMount {
-    private static final int MEBIBYTES = 400;
+    private static final int MAIN_STORE_MEBIBYTES = 400;
     private static final int KEYSPACE_MEBIBYTES = 150;
     private static final int BLOCK_BYTES = 4096;
     private static final int BLOCKS_AT_ONCE = 256;
@@ -24,12 +24,15 @@ public final class SmallDisk extends PrivateMount {
      * @throws IOException with the reason if this machine does not allow it
      */
     public SmallDisk(Path folder, int keyspaces) throws IOException {
-        super(folder, holder(folder, script(MEBIBYTES + keyspaces * KEYSPACE_MEBIBYTES)).start());
+        super(
+                folder,
+                holderBuilder(folder, script(MAIN_STORE_MEBIBYTES + keyspaces * KEYSPACE_MEBIBYTES))
+                        .start());
     }
 
     /**
-     * Returns the script of the shell that holds the mount. {@code cat} keeps its process alive
-     * until its input is closed.
+     * Returns a shell script that mounts the tmpfs. The mount exists only as long as the script's
+     * process, so the script ends with {@code cat}, which runs until its input is closed.
      */
     private static String script(int mebibytes) {
         return String.format(
@@ -54,7 +57,7 @@ public final class SmallDisk extends PrivateMount {
     }
 
     /** Frees the space that {@link #fill} has taken. */
-    void empty() throws IOException {
+    void removeFiller() throws IOException {
         for (int bytes = BLOCK_BYTES * BLOCKS_AT_ONCE; bytes >= BLOCK_BYTES; bytes /= 2) {
             Files.deleteIfExists(fillerFile(bytes));
         }
@@ -62,6 +65,6 @@ public final class SmallDisk extends PrivateMount {
 
     /** The file that {@link #fill} writes in blocks of this size. */
     private Path fillerFile(int bytes) {
-        return seenFromOutside(folder()).resolve("balloon-" + bytes);
+        return seenFromOutside(mountPoint()).resolve("balloon-" + bytes);
     }
 }

@@ -14,18 +14,18 @@ import java.util.function.Supplier;
  * the main store or a keyspace.
  */
 public final class StoreAccess implements AutoCloseable {
-    private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * The deadline of a new client's first call. It includes connecting, and perhaps a TLS
      * handshake with a member that has just started.
      */
-    private static final Duration FIRST_RESPONSE_LIMIT = Duration.ofSeconds(8);
+    private static final Duration FIRST_RESPONSE_TIMEOUT = Duration.ofSeconds(8);
 
     private static final long RETRY_MILLIS = 250;
 
     private final TortureMember member;
-    private final Supplier<PlinthClient.Builder> builders;
+    private final Supplier<PlinthClient.Builder> builderFactory;
 
     /**
      * The client for administration. {@link #awaitServing} replaces it each time the member comes
@@ -33,9 +33,9 @@ public final class StoreAccess implements AutoCloseable {
      */
     private volatile PlinthClient client;
 
-    StoreAccess(TortureMember member, Supplier<PlinthClient.Builder> builders) {
+    StoreAccess(TortureMember member, Supplier<PlinthClient.Builder> builderFactory) {
         this.member = member;
-        this.builders = builders;
+        this.builderFactory = builderFactory;
         this.client = newClient();
     }
 
@@ -50,7 +50,7 @@ public final class StoreAccess implements AutoCloseable {
 
     /** Returns the builder of a new client that talks to this member only. */
     public PlinthClient.Builder clientBuilder() {
-        return builders.get();
+        return builderFactory.get();
     }
 
     /** A client that talks to this member only, for administration. */
@@ -59,7 +59,7 @@ public final class StoreAccess implements AutoCloseable {
     }
 
     private PlinthClient newClient() {
-        return clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(RESPONSE_LIMIT).build();
+        return clientBuilder().retry(RetryPolicy.NONE).defaultDeadline(RESPONSE_TIMEOUT).build();
     }
 
     /**
@@ -74,7 +74,7 @@ public final class StoreAccess implements AutoCloseable {
             PlinthClient fresh = newClient();
             try {
                 var _ =
-                        fresh.with(CallOptions.DEFAULT.withDeadline(FIRST_RESPONSE_LIMIT))
+                        fresh.with(CallOptions.DEFAULT.withDeadline(FIRST_RESPONSE_TIMEOUT))
                                 .kv()
                                 .range(Range.key(Bytes.of("ready")));
                 PlinthClient old = client;
@@ -83,7 +83,7 @@ public final class StoreAccess implements AutoCloseable {
                 return true;
             } catch (EtcdException _) {
                 fresh.close();
-                if (!member.runs() || System.nanoTime() > deadlineNanos) {
+                if (!member.isRunning() || System.nanoTime() > deadlineNanos) {
                     return false;
                 }
                 Thread.sleep(RETRY_MILLIS);

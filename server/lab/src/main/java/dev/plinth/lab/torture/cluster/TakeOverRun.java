@@ -11,32 +11,30 @@ import org.jspecify.annotations.Nullable;
  * fault asks for that. Both processes write to the member's log file, from which this class learns
  * their progress: the lines of the new process contain {@code take-over:}, and those of the old one
  * {@code hand-over:}.
- *
- * @param next the new process, which replaces {@code old}
  */
-record TakeOverRun(TortureMember member, Process old, Process next) {
+record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess) {
     /**
      * The flags of the new process. The machine is seldom idle during a round, so a warm-up would
      * take longer than a round.
      */
     static final String[] FLAGS = {"--take-over", "--warm-up=false"};
 
-    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final long POLL_MILLIS = 10;
 
     /**
-     * Changes the builder so that the new process waits at the step of the kill, if the kill asks
-     * for that. Returns the same builder.
+     * Makes the new process wait at {@code kill.step()}, if {@code kill.waitsAtStep()}. Returns the
+     * same builder.
      */
-    static ProcessBuilder held(ProcessBuilder next, @Nullable TakeOverKill kill) {
-        if (kill != null && kill.isHeld()) {
-            next.environment()
+    static ProcessBuilder withHoldOption(ProcessBuilder builder, @Nullable TakeOverKill kill) {
+        if (kill != null && kill.waitsAtStep()) {
+            builder.environment()
                     .merge(
                             "PLINTH_SERVER_OPTS",
                             "-Dplinth.take-over.hold=" + kill.step(),
                             (given, hold) -> given + " " + hold);
         }
-        return next;
+        return builder;
     }
 
     /**
@@ -46,40 +44,46 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
      * @param kill which process to kill, and when; null to kill neither
      * @throws IOException if a process has ended by itself, or takes too long
      */
-    Process finish(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
+    Process awaitSurvivor(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
         if (kill != null) {
-            await("reach the step " + kill.step(), next, () -> hasLogged(kill.step()));
-            if (!kill.hitsOld()) {
-                var _ = next.destroyForcibly().waitFor();
-                await("notice the kill", old, this::hasOldOneDecided);
-                return old;
+            await(
+                    "reach the step " + kill.step(),
+                    newProcess,
+                    () -> hasNewProcessLogged(kill.step()));
+            if (!kill.killsOldProcess()) {
+                var _ = newProcess.destroyForcibly().waitFor();
+                await("notice the kill", oldProcess, this::hasOldProcessDecided);
+                return oldProcess;
             }
-            var _ = old.destroyForcibly().waitFor();
+            var _ = oldProcess.destroyForcibly().waitFor();
         }
-        // Until the new process has finished, it would refuse the next take-over. After the kill of
-        // the old one, it may log that it has found no process to replace.
+        // Wait until the new process has finished, because it would refuse another take-over before
+        // that. If the old process was killed, the new one may instead log that it has found no
+        // process to replace.
         await(
                 "finish",
-                next,
-                () -> hasLogged("complete") || (kill != null && hasLogged("no process")));
-        await("make the old one end", next, () -> !old.isAlive());
-        if (kill == null && old.exitValue() != 0) {
-            throw failure("the old process has ended with exit code " + old.exitValue());
+                newProcess,
+                () ->
+                        hasNewProcessLogged("complete")
+                                || (kill != null && hasNewProcessLogged("no process")));
+        await("make the old one end", newProcess, () -> !oldProcess.isAlive());
+        if (kill == null && oldProcess.exitValue() != 0) {
+            throw failure("the old process has ended with exit code " + oldProcess.exitValue());
         }
-        return next;
+        return newProcess;
     }
 
     /**
-     * Whether the old process knows if it goes on or stops. Until then, it may serve although it is
-     * about to stop, and the next fault would take it for healthy.
+     * Whether the old process has decided between continuing and stopping. Until then, it may still
+     * serve although it is about to stop, and the next fault would treat it as healthy.
      */
-    private boolean hasOldOneDecided() {
+    private boolean hasOldProcessDecided() {
         return !member.hasLogged("hand-over: preparing")
                 || Stream.of("abandoned", "the new process has failed", "complete")
                         .anyMatch(outcome -> member.hasLogged("hand-over: " + outcome));
     }
 
-    private boolean hasLogged(String step) {
+    private boolean hasNewProcessLogged(String step) {
         return member.hasLogged("take-over: " + step);
     }
 
@@ -92,10 +96,11 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
             throws IOException, InterruptedException {
         long start = System.nanoTime();
         while (!isDone.getAsBoolean()) {
-            boolean isOver = !actor.isAlive() || System.nanoTime() - start > LIMIT.toNanos();
+            boolean hasExitedOrTimedOut =
+                    !actor.isAlive() || System.nanoTime() - start > TIMEOUT.toNanos();
             // Test again, because the process may have written the line just before its end.
-            if (isOver && !isDone.getAsBoolean()) {
-                String which = actor.equals(old) ? "old" : "new";
+            if (hasExitedOrTimedOut && !isDone.getAsBoolean()) {
+                String which = actor.equals(oldProcess) ? "old" : "new";
                 throw failure("the " + which + " process did not " + what);
             }
             Thread.sleep(POLL_MILLIS);

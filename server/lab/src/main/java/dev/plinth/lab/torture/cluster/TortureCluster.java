@@ -26,11 +26,11 @@ public final class TortureCluster implements AutoCloseable {
     public static final int NONE = -1;
 
     private static final int PORTS_PER_MEMBER = 4;
-    private static final Duration START_LIMIT = Duration.ofMinutes(3);
-    private static final Duration CHANGE_LIMIT = Duration.ofMinutes(1);
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(1);
 
-    /** How long to try to remove a killed member, before it is started again for its removal. */
-    private static final Duration DEAD_REMOVAL_LIMIT = Duration.ofSeconds(15);
+    /** How long {@link #removeKilledMember} tries to remove a member while that member is down. */
+    private static final Duration DEAD_REMOVAL_TIMEOUT = Duration.ofSeconds(15);
 
     private static final long RETRY_MILLIS = 200;
 
@@ -39,7 +39,7 @@ public final class TortureCluster implements AutoCloseable {
     private final List<PeerProxy> proxies = new ArrayList<>();
     private final List<PrivateMount> disks = new ArrayList<>();
     private final FreePorts ports;
-    private final List<String> flags;
+    private final List<String> sharedFlags;
     private final AutomationSettings automation;
     private final int voterCount;
     private final boolean hasKeyspaces;
@@ -56,7 +56,7 @@ public final class TortureCluster implements AutoCloseable {
      * @param programs the program of each member
      * @param replicaCount how many of the members, the last ones, are read replicas without a vote
      * @param keyspaces how many keyspaces with traffic the cluster will have
-     * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
+     * @param smallDiskMember index of the member whose disk can be filled, or {@link #NONE}
      * @param freezesDisks whether the disks of the other members can be frozen
      * @param isSecure whether clients and peers use TLS
      * @param limitsDisks whether {@link TortureMember#limitDiskWrites} shall work
@@ -69,19 +69,19 @@ public final class TortureCluster implements AutoCloseable {
             int keyspaces,
             MemberLimits limits,
             AutomationSettings automation,
-            int smallDisk,
+            int smallDiskMember,
             boolean freezesDisks,
             boolean isSecure,
             boolean limitsDisks,
             ProcessReaper reaper,
             BiConsumer<TortureMember, String> onDeath)
             throws IOException, InterruptedException {
-        this.flags = flags(programs, limits);
+        this.sharedFlags = sharedFlags(programs, limits);
         this.automation = automation;
         this.voterCount = programs.size() - replicaCount;
         Files.createDirectories(folder);
         this.hasKeyspaces = keyspaces > 0;
-        // A keyspace has the same port on all members, so each needs an address of its own.
+        // A keyspace has the same port on all members, so each member needs an address of its own.
         List<String> hosts =
                 IntStream.range(0, programs.size())
                         .mapToObj(i -> hasKeyspaces ? "127.0.0." + (i + 1) : ClusterTls.HOST)
@@ -94,7 +94,7 @@ public final class TortureCluster implements AutoCloseable {
                 int index = i;
                 String name = "m" + (i + 1);
                 PrivateMount disk = null;
-                if (i == smallDisk) {
+                if (i == smallDiskMember) {
                     disk = new SmallDisk(folder.resolve("small-disk"), keyspaces);
                 } else if (freezesDisks) {
                     disk = new FreezableDisk(folder.resolve(name + "-disk"));
@@ -119,8 +119,8 @@ public final class TortureCluster implements AutoCloseable {
                         new PeerProxy(
                                 network,
                                 member.name(),
-                                member.peerPort(),
-                                member.listenPort(),
+                                member.proxyPort(),
+                                member.peerListenPort(),
                                 tls));
             }
             if (limitsDisks) {
@@ -134,7 +134,7 @@ public final class TortureCluster implements AutoCloseable {
             }
             awaitServing(voters);
             for (TortureMember replica : replicas()) {
-                var _ = addOrRemove(replica, /* isWanted= */ true);
+                var _ = addOrRemove(replica, /* shouldAdd= */ true);
                 replica.start(
                         members.subList(0, members.indexOf(replica) + 1),
                         "existing",
@@ -155,7 +155,7 @@ public final class TortureCluster implements AutoCloseable {
         MemberProcess.awaitAll(
                 started,
                 each -> each.awaitServing(Duration.ofSeconds(1)),
-                START_LIMIT,
+                START_TIMEOUT,
                 TortureMember.LOG_LINES);
     }
 
@@ -163,7 +163,7 @@ public final class TortureCluster implements AutoCloseable {
      * Returns the flags that all members share. If the programs' versions differ, newer members
      * must emulate the oldest one from the start.
      */
-    private static List<String> flags(List<MemberProgram> programs, MemberLimits limits) {
+    private static List<String> sharedFlags(List<MemberProgram> programs, MemberLimits limits) {
         List<String> flags = new ArrayList<>(limits.flags());
         List<String> versions =
                 programs.stream()
@@ -183,13 +183,13 @@ public final class TortureCluster implements AutoCloseable {
      * since nobody would defragment it.
      */
     private List<String> flags(TortureMember member) {
-        List<String> all = new ArrayList<>(flags);
+        List<String> all = new ArrayList<>(sharedFlags);
         // One more than the replicas, because a member that replaces another may join as a learner.
         all.add("--max-learners=" + (replicas().size() + 1));
         if (replicas().contains(member)) {
             all.add("--replica=true");
         }
-        if (member.program().has("--autopilot")) {
+        if (member.program().hasFlag("--autopilot")) {
             all.addAll(automation.flags(members.indexOf(member)));
         }
         return all;
@@ -204,7 +204,7 @@ public final class TortureCluster implements AutoCloseable {
      */
     private void registerName(TortureMember member) {
         long id = member.client().maintenance().status().header().memberId();
-        network.named(Long.toHexString(id), member.name());
+        network.registerName(Long.toHexString(id), member.name());
     }
 
     public List<TortureMember> members() {
@@ -237,7 +237,7 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /** Accepts connections from and to a member again. */
-    public void admit(TortureMember member) throws IOException {
+    public void allowConnections(TortureMember member) throws IOException {
         proxies.forEach(proxy -> proxy.admit(member.name()));
         proxies.get(members.indexOf(member)).listen();
     }
@@ -254,26 +254,25 @@ public final class TortureCluster implements AutoCloseable {
     public void replace(TortureMember member) throws IOException, InterruptedException {
         if (hasKeyspaces) {
             member.expectLearner();
-            removeFromKeyspaces(member);
+            removeKilledMember(member);
         }
-        List<ClusterMember> listed = addOrRemove(member, /* isWanted= */ false);
+        List<ClusterMember> listed = addOrRemove(member, /* shouldAdd= */ false);
         List<String> urls = listed.stream().flatMap(each -> each.peerUrls().stream()).toList();
         // A member that was just replaced has no name in the list yet, so compare the URLs.
         List<TortureMember> cluster =
                 members.stream()
                         .filter(each -> each == member || urls.contains(each.peerUrl()))
                         .toList();
-        listed = addOrRemove(member, /* isWanted= */ true);
+        listed = addOrRemove(member, /* shouldAdd= */ true);
         for (ClusterMember each : listed) {
             if (each.peerUrls().contains(member.peerUrl())) {
-                network.named(Long.toHexString(each.id()), member.name());
+                network.registerName(Long.toHexString(each.id()), member.name());
             }
         }
         if (!member.program().isPlinth()) {
-            awaitChange(member);
+            awaitChangeAppliedEverywhere(member);
         }
-        // Delete the member's data, and give it a new name.
-        member.forget(++generation);
+        member.wipeAndRename(++generation);
         member.start(cluster, "existing", flags(member));
         if (hasKeyspaces && !replicas().contains(member)) {
             // With keyspaces, the member was added as a learner, so promote it.
@@ -284,18 +283,17 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /**
-     * Removes a killed member from a cluster with keyspaces. A keyspace that has not yet followed
-     * an earlier change may need the dead member for its majority. The cluster then refuses the
-     * removal, so this method starts the member again, removes it and kills it, as an operator
-     * would.
+     * Removes a killed member from a cluster with keyspaces. A keyspace that has not yet applied an
+     * earlier change of the members may need the dead member for its majority. The cluster then
+     * refuses the removal, so this method starts the member again, removes it and kills it, as an
+     * operator would.
      */
-    private void removeFromKeyspaces(TortureMember member)
-            throws IOException, InterruptedException {
-        long end = System.nanoTime() + DEAD_REMOVAL_LIMIT.toNanos();
+    private void removeKilledMember(TortureMember member) throws IOException, InterruptedException {
+        long end = System.nanoTime() + DEAD_REMOVAL_TIMEOUT.toNanos();
         while (tryChange(member, WantedState.ABSENT) == null) {
             if (System.nanoTime() - end > 0) {
-                member.startToLeave();
-                var _ = addOrRemove(member, /* isWanted= */ false);
+                member.startForRemoval();
+                var _ = addOrRemove(member, /* shouldAdd= */ false);
                 member.kill();
                 return;
             }
@@ -309,19 +307,19 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /**
-     * Waits until all running members know of the last change. A new member of etcd asks any of
-     * them for the list of members. If that one lags behind, the new member takes over the id of
-     * the one that it replaces, and exits because that was removed.
+     * Waits until all running members have applied the last change of the members. A new etcd
+     * member gets the member list from any of them. From an outdated list, it would take the ID of
+     * its predecessor, and then exit because that ID has been removed.
      */
-    private void awaitChange(TortureMember changed) throws InterruptedException {
-        long end = System.nanoTime() + CHANGE_LIMIT.toNanos();
+    private void awaitChangeAppliedEverywhere(TortureMember changed) throws InterruptedException {
+        long end = System.nanoTime() + CHANGE_TIMEOUT.toNanos();
         for (TortureMember asked : members) {
-            boolean isKnown = asked == changed;
-            while (!isKnown && asked.runs() && System.nanoTime() < end) {
+            boolean hasApplied = asked == changed;
+            while (!hasApplied && asked.isRunning() && System.nanoTime() < end) {
                 try {
                     // The response waits until this member has applied the change.
                     var _ = asked.client().cluster().members();
-                    isKnown = true;
+                    hasApplied = true;
                 } catch (EtcdException _) {
                     Thread.sleep(RETRY_MILLIS);
                 }
@@ -330,14 +328,14 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /**
-     * Adds a member if {@code isWanted}, and otherwise removes it. Retries until the list of
+     * Adds a member if {@code shouldAdd}, and otherwise removes it. Retries until the list of
      * members shows it. Returns the list.
      */
-    private List<ClusterMember> addOrRemove(TortureMember member, boolean isWanted)
+    private List<ClusterMember> addOrRemove(TortureMember member, boolean shouldAdd)
             throws InterruptedException {
         while (true) {
             List<ClusterMember> listed =
-                    tryChange(member, isWanted ? WantedState.PRESENT : WantedState.ABSENT);
+                    tryChange(member, shouldAdd ? WantedState.PRESENT : WantedState.ABSENT);
             if (listed != null) {
                 return listed;
             }
@@ -352,8 +350,8 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /**
-     * Asks each other member once to bring this member into the wanted state. Returns the list of
-     * members if it shows that state, and otherwise null.
+     * Asks the other members, one after the other, to bring {@code member} into the wanted state.
+     * Returns the list of members as soon as it shows that state, or null if all were asked first.
      */
     private @Nullable List<ClusterMember> tryChange(TortureMember member, WantedState wanted) {
         List<String> urls = List.of(member.peerUrl());
@@ -393,7 +391,7 @@ public final class TortureCluster implements AutoCloseable {
 
     private static Cluster withLongDeadline(TortureMember asked) {
         return asked.client()
-                .with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_LIMIT))
+                .with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_TIMEOUT))
                 .cluster();
     }
 

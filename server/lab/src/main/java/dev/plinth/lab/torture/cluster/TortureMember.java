@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * One member of a torture round: its process, and the faults that can be injected into it. It
  * reports a process that exits although no fault explains that. Whoever injects a fault holds
- * {@link #lock}, so there is one fault at a time.
+ * {@link #faultLock}, so there is one fault at a time.
  */
 public final class TortureMember extends MemberProcess implements AutoCloseable {
     static final int LOG_LINES = 15;
@@ -30,7 +30,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private static final int FULL_SPEED = 100_000_000;
 
     /** The deadline of each call of a {@link #newClient}. */
-    public static final Duration CALL_LIMIT = Duration.ofSeconds(8);
+    public static final Duration CALL_TIMEOUT = Duration.ofSeconds(8);
 
     /** The error text of a full disk, which is the same in the kernel, Plinth and etcd. */
     private static final String DISK_IS_FULL = "no space left on device";
@@ -43,14 +43,14 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             List.of("could not retrieve cluster information", "member count is unequal");
 
     /** The lock that the injector of a fault holds while the fault lasts. */
-    public final ReentrantLock lock = new ReentrantLock();
+    public final ReentrantLock faultLock = new ReentrantLock();
 
     private final String name;
     private final String host;
-    private final StoreAccess main;
+    private final StoreAccess mainStore;
     private final MemberProgram program;
     private final ProcessReaper reaper;
-    private final Consumer<String> onDeath;
+    private final Consumer<String> onUnexpectedExit;
     private final @Nullable PrivateMount disk;
     private final @Nullable ClusterTls tls;
 
@@ -61,17 +61,17 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private volatile @Nullable ResourceLimits diskLimit;
 
     /** The process that should be running; null if it was stopped on purpose or has exited. */
-    private @Nullable Process expected;
+    private @Nullable Process expectedProcess;
 
     /**
-     * Whether a take-over is under way. {@link #takeOver} then handles the exits of both processes,
-     * and {@link #exited} ignores them.
+     * Whether a <em>take-over</em> is under way, in which a new process replaces the running one.
+     * {@link #takeOver} then handles the exits of both processes, and {@link #onExit} ignores them.
      */
     private boolean isTakeOverUnderWay;
 
     /**
-     * Whether the process is the old one of a take-over whose new process was killed or has failed.
-     * It may have handed over already, and then exits.
+     * Whether this is the old process of a take-over whose new process was killed or failed. If the
+     * old process had already handed over, it will exit too.
      */
     private boolean mayHaveHandedOver;
 
@@ -81,7 +81,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private boolean isDiskFull;
 
     /** Whether the disk was full at some time since the process started. */
-    private boolean hasMetFullDisk;
+    private boolean hasHadFullDisk;
 
     /**
      * Creates a member that does not run yet.
@@ -92,7 +92,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      *     metrics.
      * @param disk the file system for the data; null to keep it in the cluster's folder
      * @param tls null for plain text
-     * @param onDeath receives the end of the log if the process exits on its own
+     * @param onUnexpectedExit receives the end of the log if the process exits on its own
      */
     TortureMember(
             String name,
@@ -103,35 +103,35 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             ProcessReaper reaper,
             @Nullable PrivateMount disk,
             @Nullable ClusterTls tls,
-            Consumer<String> onDeath) {
+            Consumer<String> onUnexpectedExit) {
         super(
                 name,
-                (disk == null ? folder : disk.folder()).resolve(name),
+                (disk == null ? folder : disk.mountPoint()).resolve(name),
                 folder.resolve(name + ".log"),
                 firstPort);
         this.name = name;
         this.program = program;
         this.reaper = reaper;
-        this.onDeath = onDeath;
+        this.onUnexpectedExit = onUnexpectedExit;
         this.disk = disk;
         this.tls = tls;
         this.host = host;
-        this.main = access(firstPort);
+        this.mainStore = openStoreAccess(firstPort);
     }
 
     /** The access to the main store through this member. */
-    public StoreAccess main() {
-        return main;
+    public StoreAccess mainStore() {
+        return mainStore;
     }
 
     /** Creates an access to the keyspace at this port. The caller must close it. */
-    public StoreAccess access(int port) {
+    public StoreAccess openStoreAccess(int port) {
         return new StoreAccess(this, () -> clientBuilder(port));
     }
 
     /** Creates a client for a few calls to the store at this port. The caller must close it. */
     public PlinthClient newClient(int port) {
-        return clientBuilder(port).retry(RetryPolicy.NONE).defaultDeadline(CALL_LIMIT).build();
+        return clientBuilder(port).retry(RetryPolicy.NONE).defaultDeadline(CALL_TIMEOUT).build();
     }
 
     private PlinthClient.Builder clientBuilder(int port) {
@@ -171,12 +171,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     /** The port at which the member listens for peers. Only its proxy connects to it. */
-    int listenPort() {
+    int peerListenPort() {
         return clientPort() + 1;
     }
 
     /** The port of the member's proxy, to which its peers connect. */
-    int peerPort() {
+    int proxyPort() {
         return clientPort() + 2;
     }
 
@@ -192,12 +192,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     @Override
     public String peerUrl() {
-        return url(peerPort());
+        return url(proxyPort());
     }
 
     /** A client that talks to this member only, for administration. */
     public PlinthClient client() {
-        return main.client();
+        return mainStore.client();
     }
 
     /**
@@ -207,18 +207,19 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * @param state the value of {@code --initial-cluster-state}
      */
     void start(List<TortureMember> cluster, String state, List<String> flags) throws IOException {
-        List<String> command = new ArrayList<>(disk == null ? List.of() : disk.entry());
-        command.addAll(program.words());
-        // A member is killed long before a warm-up would be worth its CPU time.
-        List<String> all = new ArrayList<>(program.supported(List.of("--warm-up=false")));
-        all.addAll(program.supported(flags));
-        all.add("--initial-cluster-state=" + state);
-        all.add("--listen-metrics-urls=http://127.0.0.1:" + metricsPort());
+        List<String> command = new ArrayList<>(disk == null ? List.of() : disk.nsenterPrefix());
+        command.addAll(program.commandWords());
+        // Skip the warm-up: the test kills members too often for it to pay off.
+        List<String> memberFlags =
+                new ArrayList<>(program.filterSupported(List.of("--warm-up=false")));
+        memberFlags.addAll(program.filterSupported(flags));
+        memberFlags.add("--initial-cluster-state=" + state);
+        memberFlags.add("--listen-metrics-urls=http://127.0.0.1:" + metricsPort());
         if (tls != null) {
-            all.addAll(tls.flags());
+            memberFlags.addAll(tls.flags());
         }
         ResourceLimits limit = diskLimit;
-        start(limit == null ? command : limit.apply(command), cluster, all);
+        start(limit == null ? command : limit.wrapCommand(command), cluster, memberFlags);
     }
 
     /** Makes {@link #limitDiskWrites} work from the next start on. */
@@ -226,7 +227,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         diskLimit =
                 newDiskLimit(
                         disk instanceof FreezableDisk
-                                ? disk.seenFromOutside(disk.folder())
+                                ? disk.seenFromOutside(disk.mountPoint())
                                 : folder);
     }
 
@@ -241,7 +242,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
                 new Conditions(
                         /* isSecure= */ false,
                         /* milliCores= */ 0,
-                        /* diskWrites= */ FULL_SPEED,
+                        /* diskWritesPerSecond= */ FULL_SPEED,
                         /* roundTrip= */ Duration.ZERO),
                 ResourceLimits.deviceOf(folder));
     }
@@ -257,7 +258,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     @Override
     public synchronized void startAgain() throws IOException {
         super.startAgain();
-        hasMetFullDisk = isDiskFull;
+        hasHadFullDisk = isDiskFull;
     }
 
     @Override
@@ -268,63 +269,64 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     private synchronized void watchForExit(Process running, boolean hasHadSuccessor) {
-        expected = running;
+        expectedProcess = running;
         isTakeOverUnderWay = false;
         mayHaveHandedOver = hasHadSuccessor;
-        // Handle the exit on another thread, even if the process has exited already. The handler
-        // then waits for the lock, and so for the end of this start.
-        var _ = running.onExit().thenAcceptAsync(this::exited);
+        // Handle the exit on another thread, even if the process has exited already. That thread
+        // needs this object's monitor, so it waits until the caller has finished the start.
+        var _ = running.onExit().thenAcceptAsync(this::onExit);
     }
 
     public boolean canBeTakenOver() {
-        return program.has("--take-over");
+        return program.hasFlag("--take-over");
     }
 
     /**
      * Starts a process with {@code --take-over}, and returns when only the old or the new process
      * is left.
      *
-     * @param kill null to kill neither
+     * @param kill which of the two processes to kill, and when; null to kill neither
      * @throws IOException if the take-over fails for another reason
      */
     public void takeOver(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
         TakeOverRun run;
         synchronized (this) {
-            if (expected == null) {
+            if (expectedProcess == null) {
                 throw new IOException(this + " has no process to take over from");
             }
-            ProcessBuilder next = TakeOverRun.held(nextProcess(TakeOverRun.FLAGS), kill);
-            run = new TakeOverRun(this, expected, reaper.start(next));
+            ProcessBuilder next =
+                    TakeOverRun.withHoldOption(prepareNextProcess(TakeOverRun.FLAGS), kill);
+            run = new TakeOverRun(this, expectedProcess, reaper.start(next));
             isTakeOverUnderWay = true;
         }
-        Process survivor = run.old();
+        Process survivor = run.oldProcess();
         try {
-            survivor = run.finish(kill);
+            survivor = run.awaitSurvivor(kill);
         } finally {
-            boolean isOld = survivor.equals(run.old());
+            boolean isOld = survivor.equals(run.oldProcess());
             if (isOld) {
-                run.next().destroyForcibly();
+                run.newProcess().destroyForcibly();
             }
-            continueWith(survivor);
+            setProcess(survivor);
             watchForExit(survivor, isOld);
         }
     }
 
     /**
-     * Handles the exit of a process. Whoever stops it on purpose clears {@link #expected} first,
-     * and then nothing happens here.
+     * Handles the exit of a process. Whoever stops it on purpose clears {@link #expectedProcess}
+     * first, and then nothing happens here.
      *
-     * <p>A member that cannot write exits. It may take so long that the disk has space again by
-     * then, so it is restarted here as well as by {@link #startIfEnded}.
+     * <p>A member whose disk is full exits. Usually {@link #recoverFromFullDisk} restarts it. If
+     * the exit comes only after that call, this method restarts it.
      */
-    private void exited(Process ended) {
+    private void onExit(Process ended) {
         String reason = "exit code " + ended.exitValue() + "\n" + endOfLog();
         synchronized (this) {
-            if (!ended.equals(expected) || isTakeOverUnderWay) {
+            if (!ended.equals(expectedProcess) || isTakeOverUnderWay) {
                 return;
             }
-            expected = null;
-            boolean isOutOfSpace = hasMetFullDisk && hasLogged(DISK_IS_FULL);
+            expectedProcess = null;
+            boolean isOutOfSpace = hasHadFullDisk && hasLogged(DISK_IS_FULL);
             if (isOutOfSpace && isDiskFull) {
                 return;
             }
@@ -343,13 +345,13 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
                 }
             }
         }
-        onDeath.accept(reason);
+        onUnexpectedExit.accept(reason);
     }
 
-    /** A member that has exited counts as running until {@link #exited} has decided about it. */
+    /** A member that has exited counts as running until {@link #onExit} has handled the exit. */
     @Override
-    public synchronized boolean runs() {
-        return expected != null;
+    public synchronized boolean isRunning() {
+        return expectedProcess != null;
     }
 
     @Override
@@ -365,23 +367,23 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     private synchronized void expectExit() {
-        expected = null;
+        expectedProcess = null;
     }
 
     /** Fills the member's disk, if it has a small one. The process may exit because of that. */
     public void fillDisk() {
         synchronized (this) {
             isDiskFull = true;
-            hasMetFullDisk = true;
+            hasHadFullDisk = true;
         }
         if (disk instanceof SmallDisk small) {
             small.fill();
         }
     }
 
-    public void emptyDisk() throws IOException {
+    public void freeDiskSpace() throws IOException {
         if (disk instanceof SmallDisk small) {
-            small.empty();
+            small.removeFiller();
         }
     }
 
@@ -405,9 +407,9 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /**
      * Notes that the disk has space again, and restarts the process if the full disk made it exit.
      */
-    public synchronized void startIfEnded() throws IOException {
+    public synchronized void recoverFromFullDisk() throws IOException {
         isDiskFull = false;
-        if (!runs()) {
+        if (!isRunning()) {
             startAgain();
         }
     }
@@ -417,12 +419,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * too long.
      */
     public boolean awaitServing(Duration timeout) throws InterruptedException {
-        return main.awaitServing(timeout);
+        return mainStore.awaitServing(timeout);
     }
 
     boolean isLeader() {
         try {
-            return runs() && client().maintenance().status().isLeader();
+            return isRunning() && client().maintenance().status().isLeader();
         } catch (EtcdException _) {
             return false;
         }
@@ -432,30 +434,30 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * Deletes the member's data, and gives its next process a new name that ends with {@code
      * generation}.
      */
-    void forget(int generation) throws IOException {
-        Folders.delete(files());
+    void wipeAndRename(int generation) throws IOException {
+        Folders.delete(accessibleDataDir());
         rename(name + "-" + generation);
     }
 
     /** The data directory, as this process can open it. */
-    private Path files() {
+    private Path accessibleDataDir() {
         return disk == null ? dataDir() : disk.seenFromOutside(dataDir());
     }
 
     public Path keyspacesFolder() {
-        return files().resolve("keyspaces");
+        return accessibleDataDir().resolve("keyspaces");
     }
 
     /**
-     * Notes that the member will rejoin as a learner, so that {@link #refusesAsLearner} excuses its
-     * refusals.
+     * Notes that the member will rejoin as a learner, so that {@link #isExpectedLearnerRefusal}
+     * excuses its refusals.
      */
     public void expectLearner() {
         hasRejoinedAsLearner = true;
     }
 
     /** Whether this is a refusal that a fault has caused: as in etcd, a learner serves no watch. */
-    public boolean refusesAsLearner(EtcdException failure) {
+    public boolean isExpectedLearnerRefusal(EtcdException failure) {
         return hasRejoinedAsLearner
                 && String.valueOf(failure.getMessage()).contains("rpc not supported for learner");
     }
@@ -464,21 +466,16 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * Starts the member again so that it can be removed from the cluster. The exit that follows its
      * removal is not reported.
      */
-    synchronized void startToLeave() throws IOException {
+    synchronized void startForRemoval() throws IOException {
         startAgain();
         expectExit();
     }
 
     /** Makes a JVM write the stacks of its threads to the log. */
     public void logThreads() throws IOException, InterruptedException {
-        if (runs()) {
+        if (isRunning()) {
             var _ = new ProcessBuilder("kill", "-QUIT", "" + pid()).start().waitFor();
         }
-    }
-
-    /** The log of all its processes. */
-    public Path logFile() {
-        return log();
     }
 
     public String endOfLog() {
@@ -487,7 +484,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     @Override
     public void close() {
-        main.close();
+        mainStore.close();
         kill();
         ResourceLimits limit = diskLimit;
         try {
@@ -495,7 +492,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
                 limit.close();
             }
         } catch (IOException _) {
-            // An empty control group limits nothing.
+            // The empty control group stays behind, which does no harm.
         }
     }
 

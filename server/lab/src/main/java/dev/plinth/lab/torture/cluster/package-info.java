@@ -1,6 +1,6 @@
 /**
- * The members of a round as processes, with the proxies and the small disk through which faults
- * reach them.
+ * The member processes of a torture round, and the proxies and special disks with which faults are
+ * injected.
  */
 @NullMarked
 package dev.plinth.lab.torture.cluster;

@@ -17,10 +17,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fault {@code damage} of a torture round. It ruins the files of one replica of a keyspace
- * while its member is down, and has it repaired.
+ * The fault {@code damage} of a torture round. It kills a member, ruins the files of that member's
+ * replica of one keyspace, and then has the replica repaired.
  */
-record Damage(ActiveKeyspace keyspace, Harm harm) {
+record Damage(ActiveKeyspace keyspace, Part damagedPart) {
     /**
      * How many bytes at the start of a file are overwritten: enough for both meta pages of a
      * database.
@@ -28,24 +28,27 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
     private static final int RUINED_BYTES = 8 << 10;
 
     /** Which part of the replica is ruined: its whole folder, its database file, or its log. */
-    enum Harm {
+    enum Part {
         FOLDER,
         DATABASE,
         LOG
     }
 
-    /** Derives the keyspace and the harm from the fault's time, so that a seed repeats them. */
+    /**
+     * Derives the keyspace and the part from the fault's time, so that a round with the same seed
+     * makes the same choice.
+     */
     static Damage of(Fault fault, List<ActiveKeyspace> keyspaces) {
         int number = Math.toIntExact(fault.at().toMillis());
-        Harm[] harms = Harm.values();
+        Part[] parts = Part.values();
         return new Damage(
-                keyspaces.get(number / harms.length % keyspaces.size()),
-                harms[number % harms.length]);
+                keyspaces.get(number / parts.length % keyspaces.size()),
+                parts[number % parts.length]);
     }
 
     String describe() {
         String part =
-                switch (harm) {
+                switch (damagedPart) {
                     case FOLDER -> "folder";
                     case DATABASE -> "database";
                     case LOG -> "log";
@@ -65,7 +68,7 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
             throws IOException, InterruptedException {
         // First wait until the keyspace has all its replicas. A group that is still adding a new
         // member may need the victim's replica for its majority.
-        requireNoComplaint(keyspace.awaitWhole());
+        requireNoProblem(keyspace.awaitAllReplicas());
         victim.kill();
         try {
             ruin(victim.keyspacesFolder().resolve(keyspace.name() + "." + keyspace.entry().id()));
@@ -73,15 +76,15 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
             victim.startAgain();
         }
         KeyspaceApi api = new KeyspaceApi(victim);
-        requireNoComplaint(
-                Eventually.await(() -> {
+        requireNoProblem(
+                Eventually.awaitNoProblem(() -> {
                     ReplicaReport replica = replica(api);
                     if (replica.role() == ReplicaReport.Role.STOPPED && !repairsItself) {
                         var _ = api.repair(keyspace.name());
                     }
-                    return replica.isRunning() ? keyspace.flawAt(victim) : replica.toString();
+                    return replica.isRunning() ? keyspace.problemAt(victim) : replica.toString();
                 }));
-        requireNoComplaint(keyspace.awaitWhole());
+        requireNoProblem(keyspace.awaitAllReplicas());
     }
 
     private ReplicaReport replica(KeyspaceApi api) throws IOException {
@@ -91,15 +94,15 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
                 .orElseThrow(() -> new IOException("the member does not list the keyspace"));
     }
 
-    private void requireNoComplaint(@Nullable String complaint) throws IOException {
-        if (complaint != null) {
+    private void requireNoProblem(@Nullable String problem) throws IOException {
+        if (problem != null) {
             throw new IOException(
-                    "keyspace %s has not recovered: %s".formatted(keyspace.name(), complaint));
+                    "keyspace %s has not recovered: %s".formatted(keyspace.name(), problem));
         }
     }
 
     private void ruin(Path folder) throws IOException {
-        switch (harm) {
+        switch (damagedPart) {
             case FOLDER -> Folders.delete(folder);
             case DATABASE -> overwriteHead(folder.resolve("member/snap/db"));
             case LOG -> {

@@ -14,22 +14,22 @@ import java.util.List;
  */
 public final class ErrorCheck {
     /** For how long after a fault any error is accepted. */
-    private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long GRACE_NANOS = Duration.ofSeconds(10).toNanos();
 
     /** The beginnings of the errors that are accepted even without a fault. */
-    private static final List<String> EXCUSED =
+    private static final List<String> ACCEPTED_ERRORS =
             List.of(
                     "UNAVAILABLE",
                     "DEADLINE_EXCEEDED",
-                    // The round has ended while a client that lists and watches still waited for
-                    // its connection.
+                    // The round ended while a list-and-watch client was still waiting for its
+                    // connection.
                     "CANCELLED: etcdclient: the client is closed",
                     "UNKNOWN: etcdserver: too many requests",
                     // The lease ran out before its key was written. Whether it did so early is
                     // checked separately.
                     "NOT_FOUND: etcdserver: requested lease not found");
 
-    private final FaultLog disturbances;
+    private final FaultLog faultLog;
     private final Violations violations;
     private final boolean mayBeFull;
 
@@ -38,8 +38,8 @@ public final class ErrorCheck {
      *
      * @param mayBeFull whether the quota is so small that the traffic may reach it
      */
-    public ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {
-        this.disturbances = disturbances;
+    public ErrorCheck(FaultLog faultLog, Violations violations, boolean mayBeFull) {
+        this.faultLog = faultLog;
         this.violations = violations;
         this.mayBeFull = mayBeFull;
     }
@@ -47,9 +47,9 @@ public final class ErrorCheck {
     public void run(List<Operation> operations) {
         for (Operation each : operations) {
             if (each.outcome() != Outcome.DONE
-                    && EXCUSED.stream().noneMatch(each.error()::startsWith)
+                    && ACCEPTED_ERRORS.stream().noneMatch(each.error()::startsWith)
                     && !(mayBeFull && each.error().contains("database space exceeded"))
-                    && !disturbances.isAnyBetween(each.begin() - AFTERMATH_NANOS, each.end())) {
+                    && !faultLog.hasFaultBetween(each.begin() - GRACE_NANOS, each.end())) {
                 violations.add(
                         Violation.of("calls succeed while there is no fault", "it failed", each));
             }

@@ -69,16 +69,16 @@ public record Fault(
         /** Begin a take-over, but kill the old or the new process in the middle of it. */
         KILLED_TAKE_OVER("killed-take-over", 1);
 
-        private final String word;
+        private final String cliName;
         private final int membersMin;
 
-        Kind(String word, int membersMin) {
-            this.word = word;
+        Kind(String cliName, int membersMin) {
+            this.cliName = cliName;
             this.membersMin = membersMin;
         }
 
-        public String word() {
-            return word;
+        public String cliName() {
+            return cliName;
         }
 
         /** The smallest cluster for which the fault makes sense. */
@@ -86,7 +86,7 @@ public record Fault(
             return membersMin;
         }
 
-        /** Whether data is lost, so that only voters count towards {@link #membersMin}. */
+        /** Whether the victim loses data. If so, only voters count towards {@link #membersMin}. */
         public boolean losesData() {
             return this == REPLACE || this == DAMAGE;
         }
@@ -100,10 +100,9 @@ public record Fault(
         }
 
         /**
-         * Whether the fault needs the victim for itself. Faults for which this holds hit a member
-         * one after the other.
+         * Whether the fault takes the victim's lock. A member has only one such fault at a time.
          */
-        boolean occupiesVictim() {
+        boolean isExclusive() {
             return disablesVictim() || takesOver();
         }
 
@@ -121,7 +120,7 @@ public record Fault(
                                 || kind == Kind.SLOW_NETWORK
                         ? "all members"
                         : victimName;
-        String side =
+        String details =
                 switch (direction) {
                     case BOTH -> kind.slowsLinks() ? " (" + slowdown + ")" : "";
                     case INCOMING ->
@@ -132,7 +131,7 @@ public record Fault(
                 };
         return switch (kind) {
             case ROLLING_RESTART, REPLACE, DAMAGE, TAKE_OVER, KILLED_TAKE_OVER ->
-                    "%s: %s".formatted(kind.word(), name);
+                    "%s: %s".formatted(kind.cliName(), name);
             case KILL,
                     PAUSE,
                     PARTITION,
@@ -146,10 +145,10 @@ public record Fault(
                     String.format(
                             Locale.ROOT,
                             "%s: %s for %.1f s%s",
-                            kind.word(),
+                            kind.cliName(),
                             name,
                             length.toMillis() / 1e3,
-                            side);
+                            details);
         };
     }
 }

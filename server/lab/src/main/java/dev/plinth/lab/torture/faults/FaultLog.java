@@ -9,46 +9,56 @@ import java.util.List;
  */
 public final class FaultLog {
     /**
-     * A fault that happened.
+     * A fault that was injected.
      *
-     * @param what the description for the report
+     * @param description the description for the report
      * @param begin when it began. All times are nanoseconds since the start of the round
-     * @param lifted when the tool had undone it, for example by starting the process again; {@link
-     *     Long#MAX_VALUE} until then
+     * @param undoneAt when the tool had undone it, for example by starting the process again;
+     *     {@link Long#MAX_VALUE} until then
      * @param end when the tool had also stopped waiting for the member to recover; {@link
      *     Long#MAX_VALUE} until then
      */
     public record Disturbance(
-            String member, String what, Fault.Kind kind, long begin, long lifted, long end) {}
+            String member,
+            String description,
+            Fault.Kind kind,
+            long begin,
+            long undoneAt,
+            long end) {}
 
-    private final List<Disturbance> all = new ArrayList<>();
+    private final List<Disturbance> disturbances = new ArrayList<>();
 
-    /** Records the start of a fault. Returns its number for {@link #lifted} and {@link #ended}. */
-    synchronized int began(String member, String what, Fault.Kind kind, long time) {
-        all.add(new Disturbance(member, what, kind, time, Long.MAX_VALUE, Long.MAX_VALUE));
-        return all.size() - 1;
+    /**
+     * Records the start of a fault. Returns its number for {@link #recordUndone} and {@link
+     * #recordEnd}.
+     */
+    synchronized int recordBegin(String member, String what, Fault.Kind kind, long time) {
+        disturbances.add(new Disturbance(member, what, kind, time, Long.MAX_VALUE, Long.MAX_VALUE));
+        return disturbances.size() - 1;
     }
 
     /** Records that a fault has been undone, although its member may not have recovered yet. */
-    synchronized void lifted(int number, long time) {
-        Disturbance old = all.get(number);
-        all.set(number, new Disturbance(old.member, old.what, old.kind, old.begin, time, old.end));
+    synchronized void recordUndone(int number, long time) {
+        Disturbance old = disturbances.get(number);
+        disturbances.set(
+                number,
+                new Disturbance(old.member, old.description, old.kind, old.begin, time, old.end));
     }
 
     /**
-     * Records that the tool has stopped waiting for the recovery. A fault that was not lifted
-     * before counts as lifted now.
+     * Records that the tool has stopped waiting for the recovery. Without an earlier {@link
+     * #recordUndone}, the fault counts as undone now.
      */
-    synchronized void ended(int number, long time) {
-        Disturbance old = all.get(number);
-        all.set(
+    synchronized void recordEnd(int number, long time) {
+        Disturbance old = disturbances.get(number);
+        disturbances.set(
                 number,
                 new Disturbance(
                         old.member,
-                        old.what,
+                        old.description,
                         old.kind,
                         old.begin,
-                        Math.min(old.lifted, time),
+                        Math.min(old.undoneAt, time),
                         time));
     }
 
@@ -56,13 +66,13 @@ public final class FaultLog {
      * Whether any member had a fault during this period. An outage of the backup does not count,
      * because clients must not notice it.
      */
-    public synchronized boolean isAnyBetween(long begin, long end) {
-        return all.stream()
+    public synchronized boolean hasFaultBetween(long begin, long end) {
+        return disturbances.stream()
                 .filter(each -> each.kind != Fault.Kind.BACKUP_OUTAGE)
                 .anyMatch(each -> each.begin <= end && each.end >= begin);
     }
 
     public synchronized List<Disturbance> all() {
-        return List.copyOf(all);
+        return List.copyOf(disturbances);
     }
 }

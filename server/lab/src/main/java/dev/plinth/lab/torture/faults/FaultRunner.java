@@ -23,19 +23,19 @@ import java.util.stream.Collectors;
  * after its time, and reports a violation if a member does not recover.
  */
 public final class FaultRunner {
-    private static final Duration RECOVERY_LIMIT = Duration.ofMinutes(3);
-    private static final Duration STOP_LIMIT = Duration.ofMinutes(1);
+    private static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration STOP_TIMEOUT = Duration.ofMinutes(1);
 
     /** The rule that a member breaks if it does not recover. */
     private static final String MEMBERS_COME_BACK = "every member comes back";
 
     private final TortureCluster cluster;
     private final List<ActiveKeyspace> keyspaces;
-    private final FaultLog disturbances;
+    private final FaultLog faultLog;
     private final Violations violations;
     private final LongSupplier clock;
     private final Consumer<String> progress;
-    private final long end;
+    private final long roundEndNanos;
     private final List<Thread> threads = new ArrayList<>();
 
     /**
@@ -50,23 +50,23 @@ public final class FaultRunner {
      * @param keyspaces the keyspaces whose files a fault may damage
      * @param clock nanoseconds since the start of the round
      * @param progress receives a line for each fault
-     * @param end when to start undoing the last faults, on the same clock
+     * @param roundEndNanos when to start undoing the last faults, on the same clock
      */
     public FaultRunner(
             TortureCluster cluster,
             List<ActiveKeyspace> keyspaces,
-            FaultLog disturbances,
+            FaultLog faultLog,
             Violations violations,
             LongSupplier clock,
             Consumer<String> progress,
-            long end) {
+            long roundEndNanos) {
         this.cluster = cluster;
         this.keyspaces = keyspaces;
-        this.disturbances = disturbances;
+        this.faultLog = faultLog;
         this.violations = violations;
         this.clock = clock;
         this.progress = progress;
-        this.end = end;
+        this.roundEndNanos = roundEndNanos;
     }
 
     /**
@@ -74,13 +74,13 @@ public final class FaultRunner {
      * round.
      *
      * @param faults the faults of the plan, in the order of their times
-     * @param begin the time on the round's clock from which the faults' times count
+     * @param startNanos the time on the round's clock from which the faults' times count
      */
-    public void run(List<Fault> faults, long begin) throws InterruptedException {
+    public void run(List<Fault> faults, long startNanos) throws InterruptedException {
         for (Fault fault : faults) {
-            long at = begin + fault.at().toNanos();
+            long at = startNanos + fault.at().toNanos();
             long wait = at - clock.getAsLong();
-            if (at >= end) {
+            if (at >= roundEndNanos) {
                 return;
             }
             if (wait > 0) {
@@ -92,9 +92,9 @@ public final class FaultRunner {
 
     /** Waits until all faults are undone. After a while it gives up and reports a violation. */
     public void awaitEnd() throws InterruptedException {
-        long limit = System.nanoTime() + 2 * RECOVERY_LIMIT.toNanos();
+        long deadlineNanos = System.nanoTime() + 2 * RECOVERY_TIMEOUT.toNanos();
         for (Thread thread : threads) {
-            if (!thread.join(Duration.ofNanos(Math.max(1, limit - System.nanoTime())))) {
+            if (!thread.join(Duration.ofNanos(Math.max(1, deadlineNanos - System.nanoTime())))) {
                 thread.interrupt();
                 thread.join();
                 violations.addAt(
@@ -103,7 +103,7 @@ public final class FaultRunner {
                         String.format(
                                 Locale.ROOT,
                                 "a fault could not be undone in %d s. %s",
-                                2 * RECOVERY_LIMIT.toSeconds(),
+                                2 * RECOVERY_TIMEOUT.toSeconds(),
                                 cluster.lastRefusal()));
             }
         }
@@ -116,7 +116,7 @@ public final class FaultRunner {
                     inject(fault, member);
                 }
             } else {
-                inject(fault, victim(fault));
+                inject(fault, chooseVictim(fault));
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -129,7 +129,7 @@ public final class FaultRunner {
      * Returns the member that the plan names, or another one if that member cannot have this kind
      * of fault.
      */
-    private TortureMember victim(Fault fault) {
+    private TortureMember chooseVictim(Fault fault) {
         List<TortureMember> members = cluster.members();
         TortureMember victim =
                 fault.victim() == Fault.LEADER
@@ -138,7 +138,8 @@ public final class FaultRunner {
         if (fault.kind().takesOver() && !victim.canBeTakenOver()) {
             return members.stream().filter(TortureMember::canBeTakenOver).findFirst().orElseThrow();
         }
-        // One member may have the small disk of full-disk, which is in memory and cannot be frozen.
+        // For the fault FULL_DISK, one member may have a small disk in memory. That disk cannot be
+        // frozen, so choose the next member.
         return fault.kind() == Fault.Kind.HUNG_DISK && !victim.canFreezeDisk()
                 ? members.get((members.indexOf(victim) + 1) % members.size())
                 : victim;
@@ -146,63 +147,63 @@ public final class FaultRunner {
 
     private void inject(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
-        if (!fault.kind().occupiesVictim()) {
+        if (!fault.kind().isExclusive()) {
             // This kind of fault needs no lock, because the member may have another fault at the
             // same time.
             injectAndLog(fault, victim);
             return;
         }
-        victim.lock.lockInterruptibly();
+        victim.faultLock.lockInterruptibly();
         try {
             injectAndLog(fault, victim);
         } finally {
-            victim.lock.unlock();
+            victim.faultLock.unlock();
         }
     }
 
     private void injectAndLog(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
         long begin = clock.getAsLong();
-        if (begin >= end) {
+        if (begin >= roundEndNanos) {
             // The member's previous fault took until the end of the round.
             return;
         }
-        String what = fault.describe(victim.name());
+        String description = fault.describe(victim.name());
         if (fault.kind() == Fault.Kind.DAMAGE) {
-            what += Damage.of(fault, keyspaces).describe();
+            description += Damage.of(fault, keyspaces).describe();
         }
         if (fault.kind() == Fault.Kind.KILLED_TAKE_OVER) {
-            what += killOf(fault).describe();
+            description += takeOverKillOf(fault).describe();
         }
-        progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
-        int number = disturbances.began(victim.name(), what, fault.kind(), begin);
+        progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, description));
+        int faultId = faultLog.recordBegin(victim.name(), description, fault.kind(), begin);
         try {
-            injectAndUndo(fault, victim, () -> disturbances.lifted(number, clock.getAsLong()));
+            injectAndUndo(fault, victim, () -> faultLog.recordUndone(faultId, clock.getAsLong()));
         } finally {
-            disturbances.ended(number, clock.getAsLong());
+            faultLog.recordEnd(faultId, clock.getAsLong());
         }
     }
 
     /**
      * Injects a fault, lets it last, and undoes it.
      *
-     * @param onLifted is called between undoing the fault and waiting for the member to recover. It
+     * @param onUndone is called between undoing the fault and waiting for the member to recover. It
      *     is not called for damage, nor for the faults without such a wait
      */
-    private void injectAndUndo(Fault fault, TortureMember victim, Runnable onLifted)
+    private void injectAndUndo(Fault fault, TortureMember victim, Runnable onUndone)
             throws IOException, InterruptedException {
         switch (fault.kind()) {
             case KILL -> {
                 victim.kill();
-                waitOut(fault);
+                sleepForLengthOf(fault);
                 victim.startAgain();
-                onLifted.run();
+                onUndone.run();
                 awaitServing(victim);
             }
             case PAUSE -> {
                 victim.pause();
                 try {
-                    waitOut(fault);
+                    sleepForLengthOf(fault);
                 } finally {
                     victim.resume();
                 }
@@ -210,7 +211,7 @@ public final class FaultRunner {
             case PARTITION -> {
                 cut(victim, /* isOneWay= */ fault.direction() == Fault.Direction.INCOMING);
                 try {
-                    waitOut(fault);
+                    sleepForLengthOf(fault);
                 } finally {
                     heal(victim);
                 }
@@ -223,40 +224,41 @@ public final class FaultRunner {
                     if (fault.direction() != Fault.Direction.INCOMING) {
                         cluster.refuseOutgoing(victim);
                     }
-                    waitOut(fault);
+                    sleepForLengthOf(fault);
                 } finally {
-                    cluster.admit(victim);
+                    cluster.allowConnections(victim);
                 }
             }
             case ROLLING_RESTART -> {
-                if (!victim.stop(STOP_LIMIT)) {
+                if (!victim.stop(STOP_TIMEOUT)) {
                     violations.addAt(
                             clock.getAsLong(), "a member exits when asked to", victim + " did not");
                 }
                 victim.startAgain();
-                onLifted.run();
+                onUndone.run();
                 awaitServing(victim);
             }
             case TAKE_OVER, KILLED_TAKE_OVER -> {
-                victim.takeOver(fault.kind() == Fault.Kind.TAKE_OVER ? null : killOf(fault));
-                onLifted.run();
+                victim.takeOver(
+                        fault.kind() == Fault.Kind.TAKE_OVER ? null : takeOverKillOf(fault));
+                onUndone.run();
                 awaitServing(victim);
             }
             case FULL_DISK -> {
                 victim.fillDisk();
                 try {
-                    waitOut(fault);
+                    sleepForLengthOf(fault);
                 } finally {
-                    victim.emptyDisk();
-                    victim.startIfEnded();
+                    victim.freeDiskSpace();
+                    victim.recoverFromFullDisk();
                 }
-                onLifted.run();
+                onUndone.run();
                 awaitServing(victim);
             }
             case HUNG_DISK -> {
                 victim.freezeDisk();
                 try {
-                    waitOut(fault);
+                    sleepForLengthOf(fault);
                 } finally {
                     victim.thawDisk();
                 }
@@ -264,23 +266,23 @@ public final class FaultRunner {
             case SLOW_LINK -> slowDown(fault, List.of(victim));
             case SLOW_NETWORK -> slowDown(fault, cluster.members());
             case FLOOD -> {
-                Flood.fill(victim, () -> clock.getAsLong() < end);
-                waitOut(fault);
-                Flood.drain(cluster.members());
+                Flood.fill(victim, () -> clock.getAsLong() < roundEndNanos);
+                sleepForLengthOf(fault);
+                Flood.deleteKeys(cluster.members());
             }
             case BACKUP_OUTAGE -> {
                 BackupFolder backup = Objects.requireNonNull(cluster.automation().backup());
-                backup.fail();
+                backup.beginOutage();
                 try {
-                    waitOut(fault);
+                    sleepForLengthOf(fault);
                 } finally {
-                    backup.mend();
+                    backup.endOutage();
                 }
             }
             case DAMAGE -> {
                 dataLossLock.lockInterruptibly();
                 try {
-                    if (clock.getAsLong() < end) {
+                    if (clock.getAsLong() < roundEndNanos) {
                         Damage.of(fault, keyspaces)
                                 .inflict(victim, cluster.automation().hasAutopilot());
                         awaitServing(victim);
@@ -294,12 +296,12 @@ public final class FaultRunner {
                 try {
                     victim.kill();
                     cluster.replace(victim);
-                    onLifted.run();
+                    onUndone.run();
                     awaitServing(victim);
                     for (ActiveKeyspace keyspace : keyspaces) {
-                        String flaw = keyspace.awaitWhole();
-                        if (flaw != null) {
-                            throw new IOException(flaw);
+                        String problem = keyspace.awaitAllReplicas();
+                        if (problem != null) {
+                            throw new IOException(problem);
                         }
                     }
                 } finally {
@@ -310,33 +312,33 @@ public final class FaultRunner {
     }
 
     /**
-     * Derives which process to kill, and when, from the fault's time, so that a seed repeats the
-     * choice.
+     * Chooses which process of a take-over to kill, and when. The choice depends only on the
+     * fault's start time, so the same seed repeats it.
      */
-    private static TakeOverKill killOf(Fault fault) {
+    private static TakeOverKill takeOverKillOf(Fault fault) {
         return TakeOverKill.of(fault.at().toMillis());
     }
 
     private void slowDown(Fault fault, List<TortureMember> victims) throws InterruptedException {
         Set<String> names = victims.stream().map(TortureMember::name).collect(Collectors.toSet());
-        cluster.network().slowDown(names, fault.slowdown());
+        cluster.network().addSlowdown(names, fault.slowdown());
         try {
-            waitOut(fault);
+            sleepForLengthOf(fault);
         } finally {
-            cluster.network().speedUp(names, fault.slowdown());
+            cluster.network().removeSlowdown(names, fault.slowdown());
         }
     }
 
     /** Waits until the fault or the round is over. */
-    private void waitOut(Fault fault) throws InterruptedException {
-        long left = Math.min(fault.length().toNanos(), end - clock.getAsLong());
+    private void sleepForLengthOf(Fault fault) throws InterruptedException {
+        long left = Math.min(fault.length().toNanos(), roundEndNanos - clock.getAsLong());
         if (left > 0) {
             Thread.sleep(Duration.ofNanos(left));
         }
     }
 
     private void awaitServing(TortureMember victim) throws InterruptedException {
-        if (!victim.awaitServing(RECOVERY_LIMIT)) {
+        if (!victim.awaitServing(RECOVERY_TIMEOUT)) {
             violations.addAt(
                     clock.getAsLong(),
                     MEMBERS_COME_BACK,
@@ -344,7 +346,7 @@ public final class FaultRunner {
                             Locale.ROOT,
                             "%s did not serve within %d s; its log ends with\n%s",
                             victim,
-                            RECOVERY_LIMIT.toSeconds(),
+                            RECOVERY_TIMEOUT.toSeconds(),
                             victim.endOfLog()));
         }
     }

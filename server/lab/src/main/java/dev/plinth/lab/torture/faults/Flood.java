@@ -19,7 +19,7 @@ import java.util.function.BooleanSupplier;
 public final class Flood {
     public static final int VALUE_BYTES = 256 << 10;
 
-    private static final String PREFIX = StoreCheck.UNRECORDED + "flood/";
+    private static final String PREFIX = StoreCheck.UNRECORDED_PREFIX + "flood/";
 
     /** Enough puts to write 1.25 times the quota. */
     private static final int PUTS_MAX = 5 * AutomationSettings.QUOTA_BYTES / VALUE_BYTES / 4;
@@ -51,7 +51,7 @@ public final class Flood {
      * Deletes the keys that {@link #fill} has written. Retries until that succeeds, since other
      * faults may be in the way.
      */
-    static void drain(List<TortureMember> members) throws InterruptedException {
+    static void deleteKeys(List<TortureMember> members) throws InterruptedException {
         for (int i = 0; ; i++) {
             try {
                 var _ =

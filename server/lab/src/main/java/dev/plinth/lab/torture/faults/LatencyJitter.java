@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Keeps changing the delay of each link, in each direction, and the speed of each disk during a
  * torture round. So members learn of an entry in ever different orders, and a client can reach a
- * member before an entry does. This is no fault: calls must still succeed.
+ * member before an entry does. This does not count as an injected fault, so calls must still
+ * succeed.
  */
 public final class LatencyJitter implements AutoCloseable {
     private static final int PERIOD_MILLIS_MIN = 200;
@@ -20,7 +21,7 @@ public final class LatencyJitter implements AutoCloseable {
      * The share of the periods in which nothing is slowed down, so that the traffic reaches its
      * full rate.
      */
-    private static final double EVEN_SHARE = 0.25;
+    private static final double FULL_SPEED_PERIOD_SHARE = 0.25;
 
     /** The share of the links and disks that have their full speed in the other periods. */
     private static final double FAST_SHARE = 0.4;
@@ -51,7 +52,7 @@ public final class LatencyJitter implements AutoCloseable {
     private void run() {
         try {
             while (true) {
-                drawSpeeds(random.nextDouble() < EVEN_SHARE ? 1 : FAST_SHARE);
+                drawSpeeds(random.nextDouble() < FULL_SPEED_PERIOD_SHARE ? 1 : FAST_SHARE);
                 Thread.sleep(random.nextInt(PERIOD_MILLIS_MIN, PERIOD_MILLIS_MAX));
             }
         } catch (InterruptedException _) {

@@ -1,4 +1,7 @@
-/** The faults of a round: their kinds, their injection, and the record of when they happened. */
+/**
+ * The faults that a round of the torture test injects: their kinds, their injection, and the record
+ * of when they happened.
+ */
 @NullMarked
 package dev.plinth.lab.torture.faults;
 

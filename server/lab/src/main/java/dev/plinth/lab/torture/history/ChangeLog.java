@@ -18,7 +18,7 @@ public final class ChangeLog {
     public static final long FIRST_REVISION = 1;
 
     /** What a revision changed, according to the first watcher that reported it. */
-    private record Reported(List<KeyVersion> items, String watcher, long time) {}
+    private record RevisionReport(List<KeyVersion> changes, String watcher, long time) {}
 
     private final Violations violations;
 
@@ -26,7 +26,7 @@ public final class ChangeLog {
      * The changes of each revision; null if no watcher has reported it. Index 0 is the revision
      * after {@link #FIRST_REVISION}.
      */
-    private final List<@Nullable Reported> revisions = new ArrayList<>();
+    private final List<@Nullable RevisionReport> revisions = new ArrayList<>();
 
     /**
      * The last revision that each watcher has reported or skipped, by the name of the watcher's
@@ -44,8 +44,8 @@ public final class ChangeLog {
      *
      * @param time nanoseconds since the start of the round
      */
-    public synchronized void reported(
-            String watcher, long revision, List<KeyVersion> items, long time) {
+    public synchronized void recordRevision(
+            String watcher, long revision, List<KeyVersion> changes, long time) {
         long position = positions.getOrDefault(watcher, FIRST_REVISION);
         if (revision != position + 1) {
             String what = revision <= position ? "again or out of order" : "with a gap";
@@ -65,10 +65,10 @@ public final class ChangeLog {
         while (revisions.size() <= index) {
             revisions.add(null);
         }
-        Reported known = revisions.get(index);
+        RevisionReport known = revisions.get(index);
         if (known == null) {
-            revisions.set(index, new Reported(List.copyOf(items), watcher, time));
-        } else if (!known.items.equals(items)) {
+            revisions.set(index, new RevisionReport(List.copyOf(changes), watcher, time));
+        } else if (!known.changes.equals(changes)) {
             violations.addAt(
                     time,
                     "all watchers report the same changes",
@@ -77,9 +77,9 @@ public final class ChangeLog {
                             "revision %d at %s: %s; at %s: %s",
                             revision,
                             known.watcher,
-                            known.items,
+                            known.changes,
                             watcher,
-                            items));
+                            changes));
         }
         notifyAll();
     }
@@ -88,18 +88,18 @@ public final class ChangeLog {
      * Records that a watcher skips the revisions up to {@code toRevision}, because the store
      * compacted them before it had reported them.
      */
-    public synchronized void skipped(String watcher, long toRevision) {
+    public synchronized void recordSkip(String watcher, long toRevision) {
         positions.merge(watcher, toRevision, Math::max);
         notifyAll();
     }
 
-    /** The last revision that a watcher reported. */
+    /** The last revision that a watcher has reported or skipped. */
     public synchronized long position(String watcher) {
         return positions.getOrDefault(watcher, FIRST_REVISION);
     }
 
     /** The last revision that any watcher reported. */
-    public synchronized long last() {
+    public synchronized long lastRevision() {
         return FIRST_REVISION + revisions.size();
     }
 
@@ -112,13 +112,13 @@ public final class ChangeLog {
     /** Waits until any watcher has reported a revision; returns false if that takes too long. */
     public synchronized boolean awaitAny(long revision, long millisMax)
             throws InterruptedException {
-        return await(() -> last() >= revision, millisMax);
+        return await(() -> lastRevision() >= revision, millisMax);
     }
 
     private boolean await(BooleanSupplier isDone, long millisMax) throws InterruptedException {
-        long limit = System.nanoTime() + millisMax * 1_000_000;
+        long deadlineNanos = System.nanoTime() + millisMax * 1_000_000;
         while (!isDone.getAsBoolean()) {
-            long left = (limit - System.nanoTime()) / 1_000_000;
+            long left = (deadlineNanos - System.nanoTime()) / 1_000_000;
             if (left <= 0) {
                 return false;
             }
@@ -128,9 +128,9 @@ public final class ChangeLog {
     }
 
     /** What a revision changed; empty if no watcher reported it. */
-    public synchronized List<KeyVersion> at(long revision) {
-        Reported reported = get(revision);
-        return reported == null ? List.of() : reported.items;
+    public synchronized List<KeyVersion> changesAt(long revision) {
+        RevisionReport reported = get(revision);
+        return reported == null ? List.of() : reported.changes;
     }
 
     /**
@@ -138,17 +138,17 @@ public final class ChangeLog {
      * happened before that time.
      */
     public synchronized long reportedAt(long revision) {
-        Reported reported = get(revision);
+        RevisionReport reported = get(revision);
         return reported == null ? Long.MAX_VALUE : reported.time;
     }
 
     /** The first watcher that reported a revision; empty if none did. */
     public synchronized String reporter(long revision) {
-        Reported reported = get(revision);
+        RevisionReport reported = get(revision);
         return reported == null ? "" : reported.watcher;
     }
 
-    private @Nullable Reported get(long revision) {
+    private @Nullable RevisionReport get(long revision) {
         long index = revision - FIRST_REVISION - 1;
         return index < 0 || index >= revisions.size() ? null : revisions.get((int) index);
     }

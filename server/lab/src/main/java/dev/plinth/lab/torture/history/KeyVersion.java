@@ -21,7 +21,7 @@ public record KeyVersion(
     public static KeyVersion of(KeyValue item) {
         return new KeyVersion(
                 LongKeys.name(item.key()),
-                NumberedValues.number(item.value()),
+                NumberedValues.numberOf(item.value()),
                 item.createRevision(),
                 item.modRevision(),
                 item.version(),
@@ -50,7 +50,7 @@ public record KeyVersion(
     }
 
     /** The state after another write. */
-    public KeyVersion written(long newValue, long revision, long newLease) {
+    public KeyVersion afterPut(long newValue, long revision, long newLease) {
         long created = exists() ? createRevision : revision;
         return new KeyVersion(key, newValue, created, revision, version + 1, newLease);
     }

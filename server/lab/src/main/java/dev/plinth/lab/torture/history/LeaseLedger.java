@@ -12,12 +12,12 @@ import java.util.Map;
  * Thread-safe.
  */
 public final class LeaseLedger {
-    private static final String NOT_EARLY = "a lease never expires early";
+    private static final String NO_EARLY_EXPIRY_PROMISE = "a lease never expires early";
 
-    private final Map<Long, Life> lives = new HashMap<>();
+    private final Map<Long, LeaseState> states = new HashMap<>();
 
     /** What is known about one lease. */
-    private static final class Life {
+    private static final class LeaseState {
         /** The time until which an acknowledged grant or renewal guarantees the lease. */
         long promisedUntil;
 
@@ -28,30 +28,31 @@ public final class LeaseLedger {
         long revokedFrom = Long.MAX_VALUE;
 
         /** The earliest time at which the lease was known to be gone. */
-        long seenGone = Long.MAX_VALUE;
+        long seenGoneAt = Long.MAX_VALUE;
     }
 
-    private Life life(long lease) {
-        return lives.computeIfAbsent(lease, _ -> new Life());
+    private LeaseState stateOf(long lease) {
+        return states.computeIfAbsent(lease, _ -> new LeaseState());
     }
 
     /** Records that a member acknowledged a grant or a renewal that was sent at {@code sent}. */
-    public synchronized void acknowledged(long lease, String member, long sent, Duration ttl) {
-        Life life = life(lease);
-        if (sent + ttl.toNanos() > life.promisedUntil) {
-            life.promisedUntil = sent + ttl.toNanos();
-            life.promisedBy = member;
+    public synchronized void recordGrantOrRenewal(
+            long lease, String member, long sent, Duration ttl) {
+        LeaseState state = stateOf(lease);
+        if (sent + ttl.toNanos() > state.promisedUntil) {
+            state.promisedUntil = sent + ttl.toNanos();
+            state.promisedBy = member;
         }
     }
 
     /** Records that a client is about to revoke the lease, so it may end from now on. */
-    public synchronized void revoking(long lease, long time) {
-        life(lease).revokedFrom = Math.min(life(lease).revokedFrom, time);
+    public synchronized void recordRevokeStart(long lease, long time) {
+        stateOf(lease).revokedFrom = Math.min(stateOf(lease).revokedFrom, time);
     }
 
     /** Records that a member said that the lease does not exist. */
-    public synchronized void seenGone(long lease, long time) {
-        life(lease).seenGone = Math.min(life(lease).seenGone, time);
+    public synchronized void recordGone(long lease, long time) {
+        stateOf(lease).seenGoneAt = Math.min(stateOf(lease).seenGoneAt, time);
     }
 
     /**
@@ -60,26 +61,28 @@ public final class LeaseLedger {
      */
     public synchronized void check(ChangeLog log, Violations violations) {
         Map<String, Long> leaseOfKey = new HashMap<>();
-        for (long revision = ChangeLog.FIRST_REVISION + 1; revision <= log.last(); revision++) {
-            for (KeyVersion event : log.at(revision)) {
+        for (long revision = ChangeLog.FIRST_REVISION + 1;
+                revision <= log.lastRevision();
+                revision++) {
+            for (KeyVersion event : log.changesAt(revision)) {
                 Long previousLease = leaseOfKey.put(event.key(), event.lease());
-                if (!event.exists() && previousLease != null && lives.containsKey(previousLease)) {
-                    seenGone(previousLease, log.reportedAt(revision));
+                if (!event.exists() && previousLease != null && states.containsKey(previousLease)) {
+                    recordGone(previousLease, log.reportedAt(revision));
                 }
             }
         }
-        lives.forEach((lease, life) -> {
-            if (life.seenGone < Math.min(life.promisedUntil, life.revokedFrom)) {
+        states.forEach((lease, state) -> {
+            if (state.seenGoneAt < Math.min(state.promisedUntil, state.revokedFrom)) {
                 violations.addAt(
-                        life.seenGone,
-                        NOT_EARLY,
+                        state.seenGoneAt,
+                        NO_EARLY_EXPIRY_PROMISE,
                         String.format(
                                 Locale.ROOT,
                                 "lease %016x was gone at %.3f s or before; %s had promised it until %.3f s",
                                 lease,
-                                life.seenGone / 1e9,
-                                life.promisedBy,
-                                life.promisedUntil / 1e9));
+                                state.seenGoneAt / 1e9,
+                                state.promisedBy,
+                                state.promisedUntil / 1e9));
             }
         });
     }

@@ -35,7 +35,7 @@ public final class NumberedValues {
      * Returns 0 for an empty value, which is only written by calls that are not recorded, such as
      * those of the client library's locks.
      */
-    static long number(Bytes value) {
+    static long numberOf(Bytes value) {
         if (value.isEmpty()) {
             return 0;
         }

@@ -35,7 +35,7 @@ public sealed interface Observation {
     }
 
     /**
-     * A list of all keys with a prefix has returned exactly these items.
+     * A range read of all keys with a prefix has returned items with this count and hash.
      *
      * @param digest the hash of all items, from {@link Observation#digest(Iterable)}
      */

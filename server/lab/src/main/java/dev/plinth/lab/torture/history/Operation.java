@@ -9,7 +9,7 @@ import java.util.Locale;
  *
  * @param client the number of the client
  * @param member the name of the member that was asked
- * @param what the description of the call for the report
+ * @param description the description of the call for the report
  * @param begin when the client sent the call, in nanoseconds since the start of the round
  * @param end when the client learned the outcome
  * @param revision the revision in the response; 0 without a response
@@ -21,7 +21,7 @@ import java.util.Locale;
 public record Operation(
         int client,
         String member,
-        String what,
+        String description,
         long begin,
         long end,
         Outcome outcome,
@@ -77,7 +77,7 @@ public record Operation(
                 member,
                 begin / 1e9,
                 end / 1e9,
-                what,
+                description,
                 result);
     }
 }

@@ -27,10 +27,11 @@ import org.jspecify.annotations.Nullable;
  * <p>The order explains the history if
  *
  * <ol>
- *   <li>every answered write changed at its revision exactly what it should change, and no other
- *       write was given that revision;
- *   <li>every change comes from an answered write, from a write of unknown outcome that had already
- *       begun and explains no other change, or from the end of a lease;
+ *   <li>every answered write made exactly its intended changes at its revision, and no other write
+ *       was given that revision;
+ *   <li>every change comes from an answered write, from the end of a lease, or from a write of
+ *       unknown outcome. Such a write must have begun before the change, and can explain only one
+ *       revision;
  *   <li>every read saw the store with all changes up to its revision, and every conditional write
  *       saw it with all changes before its own;
  *   <li>if one call ended before another began, the second one does not have a smaller revision,
@@ -48,8 +49,11 @@ import org.jspecify.annotations.Nullable;
  * responses.
  */
 public final class StoreCheck {
-    /** Prefix of the keys that locks, floods and checks write without recording their calls. */
-    public static final String UNRECORDED = "recipe/";
+    /**
+     * The prefix of the keys whose calls are not in the history. The round's locks, its flood fault
+     * and its own checks write such keys.
+     */
+    public static final String UNRECORDED_PREFIX = "recipe/";
 
     private static final String LINEARIZABLE = "calls are linearizable";
     private static final String DURABLE = "an acknowledged write is kept";
@@ -63,16 +67,16 @@ public final class StoreCheck {
     private final Map<Long, Operation> writes = new HashMap<>();
 
     /**
-     * The puts that were refused or have an unknown outcome, by the number of their value, as
-     * indexes into {@link #operations}.
+     * The puts that were refused or have an unknown outcome. Each put writes a unique number as its
+     * value. This maps that number to the put's index in {@link #operations}.
      */
-    private final Map<Long, Integer> unknownByValue = new HashMap<>();
+    private final Map<Long, Integer> failedPutsByValue = new HashMap<>();
 
     /**
      * The deletions that were refused or have an unknown outcome, by key, as indexes into {@link
      * #operations}.
      */
-    private final Map<String, Deque<Integer>> unknownDeletions = new HashMap<>();
+    private final Map<String, Deque<Integer>> failedDeletionsByKey = new HashMap<>();
 
     private final Map<Long, Long> revisionOfValue = new HashMap<>();
 
@@ -80,7 +84,7 @@ public final class StoreCheck {
     private final NavigableMap<String, KeyVersion> store = new TreeMap<>();
 
     private int lateWrites;
-    private long latestNanos;
+    private long lateWriteNanosMax;
 
     public StoreCheck(ChangeLog log, List<Operation> history, Violations violations) {
         this.log = log;
@@ -99,8 +103,8 @@ public final class StoreCheck {
     }
 
     /** The longest delay of one of the {@link #lateWrites()}. The true one may be longer. */
-    public long latestNanos() {
-        return latestNanos;
+    public long lateWriteNanosMax() {
+        return lateWriteNanosMax;
     }
 
     /** Checks the history and adds what is wrong to the violations. */
@@ -109,37 +113,40 @@ public final class StoreCheck {
         for (int i = 0; i < operations.size(); i++) {
             Operation each = operations.get(i);
             if (each.outcome() == Outcome.DONE) {
-                checkTime(i);
-                checkEvents(each);
+                checkRealTimeOrder(i);
+                checkEarlierEvents(each);
                 if (each.isWrite()) {
                     recordWrite(each);
                 } else {
                     reads.add(each);
                 }
             } else {
-                each.changes().forEach(recordUnknown(i));
+                each.changes().forEach(failedChangeRecorder(i));
             }
         }
+        // Replay the revisions in order: first a revision's write, then the reads at that revision.
         reads.sort(Comparator.comparingLong(Operation::revision));
-        int next = 0;
-        long last = log.last();
+        int nextRead = 0;
+        long last = log.lastRevision();
         // The latest time at which a successful call with a smaller revision began.
         long newestBegin = 0;
         for (long revision = ChangeLog.FIRST_REVISION; revision <= last; revision++) {
             if (revision > ChangeLog.FIRST_REVISION) {
-                apply(revision, newestBegin);
+                applyRevision(revision, newestBegin);
             }
             Operation write = writes.get(revision);
             if (write != null) {
                 newestBegin = Math.max(newestBegin, write.begin());
             }
-            for (; next < reads.size() && reads.get(next).revision() <= revision; next++) {
-                checkObservations(reads.get(next));
-                newestBegin = Math.max(newestBegin, reads.get(next).begin());
+            for (;
+                    nextRead < reads.size() && reads.get(nextRead).revision() <= revision;
+                    nextRead++) {
+                checkObservations(reads.get(nextRead));
+                newestBegin = Math.max(newestBegin, reads.get(nextRead).begin());
             }
         }
         // The remaining reads name revisions that no watcher has reported.
-        for (Operation read : reads.subList(next, reads.size())) {
+        for (Operation read : reads.subList(nextRead, reads.size())) {
             violations.add(
                     DURABLE,
                     String.format(
@@ -156,28 +163,32 @@ public final class StoreCheck {
         if (other != null) {
             violations.add(LINEARIZABLE, "two writes were given the same revision", other, write);
         }
-        if (write.revision() > log.last()) {
+        if (write.revision() > log.lastRevision()) {
             violations.add(
-                    DURABLE, "no watcher reported it; the last revision is " + log.last(), write);
+                    DURABLE,
+                    "no watcher reported it; the last revision is " + log.lastRevision(),
+                    write);
         }
     }
 
     /**
-     * Returns an action that notes a change of the failed operation with this index, which may have
-     * taken effect all the same.
+     * Returns an action that records a change of the failed operation with this index. The change
+     * may have taken effect despite the failure.
      */
-    private java.util.function.Consumer<Change> recordUnknown(int index) {
+    private java.util.function.Consumer<Change> failedChangeRecorder(int index) {
         return change -> {
             if (change.isDeletion()) {
-                unknownDeletions.computeIfAbsent(change.key(), _ -> new ArrayDeque<>()).add(index);
+                failedDeletionsByKey
+                        .computeIfAbsent(change.key(), _ -> new ArrayDeque<>())
+                        .add(index);
             } else {
-                unknownByValue.put(change.value(), index);
+                failedPutsByValue.put(change.value(), index);
             }
         };
     }
 
     /** Checks rule 4: a call is not placed before one that had ended when it began. */
-    private void checkTime(int index) {
+    private void checkRealTimeOrder(int index) {
         Operation each = operations.get(index);
         Operation before = realTime.newestBefore(index);
         if (before == null || each.mayBeStale()) {
@@ -202,10 +213,10 @@ public final class StoreCheck {
     }
 
     /**
-     * Checks rule 4 for events: a call reflects every change that a watcher had got before it
-     * began.
+     * Checks rule 4 for events: a call reflects every change that a watcher had received before the
+     * call began.
      */
-    private void checkEvents(Operation call) {
+    private void checkEarlierEvents(Operation call) {
         // The first revision that the call did not see. A write saw the store before its own
         // revision.
         long unseen = call.isWrite() ? call.revision() : call.revision() + 1;
@@ -223,8 +234,8 @@ public final class StoreCheck {
     }
 
     /** Checks rules 1 and 2 for a revision, and applies its changes to the store. */
-    private void apply(long revision, long newestBegin) {
-        List<KeyVersion> events = log.at(revision);
+    private void applyRevision(long revision, long newestBegin) {
+        List<KeyVersion> events = log.changesAt(revision);
         Operation write = writes.get(revision);
         if (write == null) {
             write = findFailedWrite(revision, events, newestBegin);
@@ -245,7 +256,7 @@ public final class StoreCheck {
             }
         }
         for (KeyVersion event : events) {
-            apply(event, revision, write);
+            applyEvent(event, revision, write);
         }
     }
 
@@ -254,11 +265,11 @@ public final class StoreCheck {
                 && changes.stream().allMatch(change -> events.stream().anyMatch(change::matches));
     }
 
-    private void apply(KeyVersion event, long revision, @Nullable Operation write) {
+    private void applyEvent(KeyVersion event, long revision, @Nullable Operation write) {
         KeyVersion before = store.getOrDefault(event.key(), KeyVersion.absent(event.key()));
         KeyVersion after =
                 event.exists()
-                        ? before.written(event.value(), revision, event.lease())
+                        ? before.afterPut(event.value(), revision, event.lease())
                         : KeyVersion.deletion(event.key(), revision);
         if (!event.equals(after) || (!event.exists() && !before.exists())) {
             violations.add(
@@ -272,7 +283,7 @@ public final class StoreCheck {
             store.put(event.key(), event);
             // Unrecorded calls write the same value more than once.
             Long other =
-                    event.value() == 0 || event.key().startsWith(UNRECORDED)
+                    event.value() == 0 || event.key().startsWith(UNRECORDED_PREFIX)
                             ? null
                             : revisionOfValue.putIfAbsent(event.value(), revision);
             if (other != null && other != revision) {
@@ -300,13 +311,13 @@ public final class StoreCheck {
     }
 
     /**
-     * Finds and checks the write that made the changes of a revision although its client got no
-     * success. Returns null if a lease ended or the keys are not recorded. If nothing explains the
-     * changes, it reports a violation and returns null too.
+     * Finds the failed call that explains a revision for which there is no successful write, and
+     * checks that call. Returns null if a lease ended or the keys are not recorded. If nothing
+     * explains the changes, it reports a violation and returns null too.
      */
     private @Nullable Operation findFailedWrite(
             long revision, List<KeyVersion> events, long newestBegin) {
-        if (!events.isEmpty() && events.getFirst().key().startsWith(UNRECORDED)) {
+        if (!events.isEmpty() && events.getFirst().key().startsWith(UNRECORDED_PREFIX)) {
             // The calls that write these keys are not in the history.
             return null;
         }
@@ -320,7 +331,7 @@ public final class StoreCheck {
         KeyVersion first = events.getFirst();
         Integer index =
                 first.exists()
-                        ? unknownByValue.get(first.value())
+                        ? failedPutsByValue.get(first.value())
                         : takeUnknownDeletion(first, revision);
         if (index == null) {
             if (!isEndOfLease(events)) {
@@ -353,7 +364,7 @@ public final class StoreCheck {
                     before,
                     write);
         }
-        recordDelay(write, newestBegin);
+        countIfLate(write, newestBegin);
         return write;
     }
 
@@ -361,10 +372,10 @@ public final class StoreCheck {
      * Counts a write as late if it took effect after its call had ended. A call with a smaller
      * revision began at {@code newestBegin}, so the write took effect after that time.
      */
-    private void recordDelay(Operation write, long newestBegin) {
+    private void countIfLate(Operation write, long newestBegin) {
         if (newestBegin > write.end()) {
             lateWrites++;
-            latestNanos = Math.max(latestNanos, newestBegin - write.end());
+            lateWriteNanosMax = Math.max(lateWriteNanosMax, newestBegin - write.end());
         }
     }
 
@@ -374,7 +385,7 @@ public final class StoreCheck {
      * several, any of them will do: each could also explain any later deletion.
      */
     private @Nullable Integer takeUnknownDeletion(KeyVersion event, long revision) {
-        Deque<Integer> candidates = unknownDeletions.get(event.key());
+        Deque<Integer> candidates = failedDeletionsByKey.get(event.key());
         if (candidates == null) {
             return null;
         }

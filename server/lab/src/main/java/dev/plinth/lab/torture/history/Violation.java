@@ -9,11 +9,11 @@ import java.util.Locale;
  *
  * @param promise the broken promise, in a few words
  * @param text what has happened
- * @param time when it was noticed, in nanoseconds since the start of the round; the report shows
- *     what happened around then
+ * @param timeNanos when it was noticed, in nanoseconds since the start of the round; the report
+ *     shows what happened around then
  * @param operations the calls that prove it
  */
-public record Violation(String promise, String text, long time, List<Operation> operations) {
+public record Violation(String promise, String text, long timeNanos, List<Operation> operations) {
     /** Creates a violation that these calls prove. Its time is the end of the last of them. */
     public static Violation of(String promise, String text, Operation... operations) {
         long time = 0;
@@ -23,8 +23,8 @@ public record Violation(String promise, String text, long time, List<Operation> 
         return new Violation(promise, text, time, List.of(operations));
     }
 
-    public static Violation at(long time, String promise, String text) {
-        return new Violation(promise, text, time, List.of());
+    public static Violation at(long timeNanos, String promise, String text) {
+        return new Violation(promise, text, timeNanos, List.of());
     }
 
     @Override
@@ -32,7 +32,7 @@ public record Violation(String promise, String text, long time, List<Operation> 
         StringBuilder all =
                 new StringBuilder(
                         String.format(
-                                Locale.ROOT, "%s (at %.3f s): %s", promise, time / 1e9, text));
+                                Locale.ROOT, "%s (at %.3f s): %s", promise, timeNanos / 1e9, text));
         for (Operation each : operations) {
             all.append("\n    ").append(each);
         }

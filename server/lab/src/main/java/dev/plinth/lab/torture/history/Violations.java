@@ -5,8 +5,9 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Collects the {@link Violation}s that the checks of a torture round find. The first ones are kept,
- * the others only counted. Thread-safe.
+ * Collects the {@link Violation}s that the checks of a torture round find. Each names a
+ * <em>promise</em>: the guarantee that was broken. The first violations are kept, the others only
+ * counted. Thread-safe.
  */
 public final class Violations {
     private static final int KEPT_MAX = 50;
@@ -24,8 +25,8 @@ public final class Violations {
     }
 
     /**
-     * Returns a collector for the violations in one keyspace. It also adds each of them to this
-     * one, with the keyspace's name.
+     * Returns a collector for the violations in one keyspace. That collector also forwards each
+     * violation to this one, with the keyspace's name in its text.
      */
     public Violations inKeyspace(String name) {
         return new Violations(each ->
@@ -33,7 +34,7 @@ public final class Violations {
                         new Violation(
                                 each.promise(),
                                 "in keyspace " + name + ": " + each.text(),
-                                each.time(),
+                                each.timeNanos(),
                                 each.operations())));
     }
 
@@ -54,7 +55,7 @@ public final class Violations {
     }
 
     /** Returns the violations that were kept, which are the first {@code KEPT_MAX}. */
-    public synchronized List<Violation> first() {
+    public synchronized List<Violation> kept() {
         return List.copyOf(kept);
     }
 

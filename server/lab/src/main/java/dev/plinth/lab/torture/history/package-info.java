@@ -1,6 +1,6 @@
 /**
- * What clients and watchers saw in a round, and the check that one store could have given these
- * responses.
+ * Records what clients and watchers saw in a torture round, and checks that a single store could
+ * have given all these responses.
  */
 @NullMarked
 package dev.plinth.lab.torture.history;

@@ -18,16 +18,16 @@ import org.jspecify.annotations.Nullable;
  * at each of them, and has the same hash on all.
  */
 record EndCheck(ActiveKeyspace keyspace) {
-    private static final Bytes KEY = Bytes.of(StoreCheck.UNRECORDED + "end");
+    private static final Bytes KEY = Bytes.of(StoreCheck.UNRECORDED_PREFIX + "end");
 
     /** Returns what is wrong, or null if all is well. All faults must be over. */
     @Nullable String run() throws InterruptedException {
-        String flaw = keyspace.awaitWhole();
-        if (flaw != null) {
-            return flaw;
+        String replicaProblem = keyspace.awaitAllReplicas();
+        if (replicaProblem != null) {
+            return replicaProblem;
         }
-        String complaint = Eventually.await(this::writeAndCompare);
-        return complaint == null ? null : "keyspace " + keyspace.name() + ": " + complaint;
+        String problem = Eventually.awaitNoProblem(this::writeAndCompare);
+        return problem == null ? null : "keyspace " + keyspace.name() + ": " + problem;
     }
 
     private @Nullable String writeAndCompare() {

@@ -18,7 +18,7 @@ final class Expectations {
      * A raft group: its entry in the list after its last change, and the writes that it must
      * contain.
      */
-    record Group(KeyspaceEntry entry, Contents contents) {}
+    record Group(KeyspaceEntry entry, ExpectedContents contents) {}
 
     private @Nullable Group live;
     private final List<Group> kept = new ArrayList<>();
@@ -36,7 +36,7 @@ final class Expectations {
     }
 
     /** Records that a group serves now. If it replaces another live group, that one is kept. */
-    void activated(Group group) {
+    void recordActivation(Group group) {
         if (live != null && !live.entry().id().equals(group.entry().id())) {
             kept.add(live);
         }
@@ -44,7 +44,7 @@ final class Expectations {
         live = group;
     }
 
-    void deleted(Group group, boolean isKept) {
+    void recordDeletion(Group group, boolean isKept) {
         live = null;
         if (isKept) {
             kept.add(group);
@@ -63,7 +63,7 @@ final class Expectations {
     }
 
     /** Checks a current list of keyspaces. Returns what is wrong with it, or null. */
-    @Nullable String contradiction(List<KeyspaceEntry> listed) {
+    @Nullable String findMismatch(List<KeyspaceEntry> listed) {
         if (live != null && !listed.contains(live.entry())) {
             return "it lacks " + live.entry();
         }

@@ -34,76 +34,77 @@ import org.jspecify.annotations.Nullable;
  * which keep creating, changing and deleting them.
  */
 public final class KeyspaceRound implements AutoCloseable {
-    /** How many more tenants there are than lasting keyspaces. */
-    private static final int MORE_TENANTS = 2;
+    /** The number of tenants is the number of long-lived keyspaces plus this. */
+    private static final int EXTRA_TENANTS = 2;
 
     private static final int LOG_LINES_MAX = 5;
-    private static final String RECOVERS = "every keyspace serves on every member";
+    private static final String RECOVERY_PROMISE = "every keyspace serves on every member";
 
-    private final int lastingCount;
+    private final int longLivedCount;
     private final List<TortureMember> members;
     private final Path folder;
     private final LongSupplier clock;
-    private final OperatorLog operatorLog;
+    private final TenantActivityLog activityLog;
     private final FreePorts ports;
-    private final List<ActiveKeyspace> lasting = new ArrayList<>();
+    private final List<ActiveKeyspace> longLived = new ArrayList<>();
     private final Map<TortureMember, MemberResources> resourcesBefore = new HashMap<>();
     private final List<Tenant> tenants = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
-    private final CountDownLatch stop = new CountDownLatch(1);
+    private final CountDownLatch stopSignal = new CountDownLatch(1);
 
     /**
      * Reserves the ports, and creates no keyspace yet.
      *
-     * @param lastingCount how many keyspaces last for the whole round
+     * @param longLivedCount how many keyspaces last for the whole round
      * @param clock nanoseconds since the start of the round
      */
     public KeyspaceRound(
-            int lastingCount,
+            int longLivedCount,
             List<TortureMember> members,
             Path folder,
             Violations violations,
             LongSupplier clock)
             throws IOException {
-        this.lastingCount = lastingCount;
+        this.longLivedCount = longLivedCount;
         this.members = members;
         this.folder = folder;
         this.clock = clock;
-        this.operatorLog = new OperatorLog(folder, violations, clock);
-        this.ports = FreePorts.reserve(lastingCount + (lastingCount + MORE_TENANTS) * Tenant.PORTS);
+        this.activityLog = new TenantActivityLog(folder, violations, clock);
+        this.ports =
+                FreePorts.reserve(longLivedCount + (longLivedCount + EXTRA_TENANTS) * Tenant.PORTS);
     }
 
     /**
-     * Creates the keyspaces that last, and returns when they serve.
+     * Creates the keyspaces that last for the whole round, and returns when they serve.
      *
      * @throws IOException if they do not
      */
-    public List<ActiveKeyspace> create() throws IOException, InterruptedException {
-        for (int i = 0; i < lastingCount; i++) {
+    public List<ActiveKeyspace> createLongLived() throws IOException, InterruptedException {
+        for (int i = 0; i < longLivedCount; i++) {
             String name = "lasting" + (i + 1);
             int port = ports.get(i);
-            String complaint = Eventually.await(() -> create(name, port));
-            complaint = complaint == null ? lasting.getLast().awaitWhole() : complaint;
-            if (complaint != null) {
-                throw new IOException("cannot create keyspace " + name + ": " + complaint);
+            String problem = Eventually.awaitNoProblem(() -> tryCreate(name, port));
+            problem = problem == null ? longLived.getLast().awaitAllReplicas() : problem;
+            if (problem != null) {
+                throw new IOException("cannot create keyspace " + name + ": " + problem);
             }
         }
         for (TortureMember member : members) {
             resourcesBefore.put(member, MemberResources.of(member));
         }
-        return List.copyOf(lasting);
+        return List.copyOf(longLived);
     }
 
     /**
-     * Makes one attempt for {@link Eventually}. If the keyspace is active, it adds it to {@code
-     * lasting} and returns null. Otherwise it asks for the creation and returns a complaint, so
-     * that the next attempt looks again.
+     * Makes one attempt for {@link Eventually}. If the keyspace is active, adds it to {@code
+     * longLived} and returns null. Otherwise requests its creation and returns a problem, so that
+     * another attempt follows.
      */
-    private @Nullable String create(String name, int port) throws IOException {
+    private @Nullable String tryCreate(String name, int port) throws IOException {
         KeyspaceApi api = new KeyspaceApi(members.getFirst());
         for (KeyspaceEntry entry : api.currentReport().keyspaces()) {
             if (entry.name().equals(name) && entry.state() == Keyspace.State.ACTIVE) {
-                lasting.add(new ActiveKeyspace(entry, members));
+                longLived.add(new ActiveKeyspace(entry, members));
                 return null;
             }
         }
@@ -123,10 +124,10 @@ public final class KeyspaceRound implements AutoCloseable {
             SplittableRandom random,
             Consumer<RuntimeException> onBug) {
         SnapshotCommands commands = new SnapshotCommands(launcher, reaper);
-        for (int i = 0; i < lastingCount + MORE_TENANTS; i++) {
-            int port = ports.get(lastingCount + i * Tenant.PORTS);
+        for (int i = 0; i < longLivedCount + EXTRA_TENANTS; i++) {
+            int port = ports.get(longLivedCount + i * Tenant.PORTS);
             Tenant tenant =
-                    new Tenant(i + 1, port, members, commands, folder, operatorLog, random.split());
+                    new Tenant(i + 1, port, members, commands, folder, activityLog, random.split());
             tenants.add(tenant);
             threads.add(Thread.ofVirtual().start(() -> run(tenant, onBug)));
         }
@@ -137,7 +138,7 @@ public final class KeyspaceRound implements AutoCloseable {
             boolean isOver = false;
             while (!isOver) {
                 // A step returns how long to pause before the next.
-                isOver = stop.await(tenant.step().toMillis(), TimeUnit.MILLISECONDS);
+                isOver = stopSignal.await(tenant.step().toMillis(), TimeUnit.MILLISECONDS);
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -148,25 +149,27 @@ public final class KeyspaceRound implements AutoCloseable {
 
     /** Stops the tenants, and waits until each has ended its current step. */
     public void stop() throws InterruptedException {
-        stop.countDown();
+        stopSignal.countDown();
         for (Thread thread : threads) {
             thread.join();
         }
     }
 
     /** Checks all keyspaces, once all faults are over. Returns whether they serve. */
-    public boolean settle() throws InterruptedException {
+    public boolean checkFinalState() throws InterruptedException {
         for (Tenant tenant : tenants) {
-            if (!checkPromise(RECOVERS, Eventually.await(tenant::finish))) {
+            if (!checkPromise(RECOVERY_PROMISE, Eventually.awaitNoProblem(tenant::tryFinalCheck))) {
                 return false;
             }
         }
         List<KeyspaceEntry> active = new ArrayList<>();
-        if (!checkPromise(RECOVERS, Eventually.await(() -> listActive(active)))) {
+        if (!checkPromise(
+                RECOVERY_PROMISE, Eventually.awaitNoProblem(() -> tryCollectActive(active)))) {
             return false;
         }
         for (KeyspaceEntry entry : active) {
-            if (!checkPromise(RECOVERS, new EndCheck(new ActiveKeyspace(entry, members)).run())) {
+            if (!checkPromise(
+                    RECOVERY_PROMISE, new EndCheck(new ActiveKeyspace(entry, members)).run())) {
                 return false;
             }
         }
@@ -177,19 +180,19 @@ public final class KeyspaceRound implements AutoCloseable {
      * Adds the active keyspaces to {@code active} and returns null, or returns what is still wrong
      * with the list.
      */
-    private @Nullable String listActive(List<KeyspaceEntry> active) throws IOException {
-        List<KeyspaceEntry> listed = listed();
+    private @Nullable String tryCollectActive(List<KeyspaceEntry> active) throws IOException {
+        List<KeyspaceEntry> listed = listKeyspaces();
         if (listed.stream().anyMatch(each -> each.state() == Keyspace.State.CREATING)) {
             return "a creation does not end: " + listed;
         }
-        if (!lasting.stream().map(ActiveKeyspace::entry).allMatch(listed::contains)) {
+        if (!longLived.stream().map(ActiveKeyspace::entry).allMatch(listed::contains)) {
             return "a lasting keyspace is missing or has changed: " + listed;
         }
         listed.stream().filter(each -> !each.isDeleted()).forEach(active::add);
         return null;
     }
 
-    private List<KeyspaceEntry> listed() throws IOException {
+    private List<KeyspaceEntry> listKeyspaces() throws IOException {
         return new KeyspaceApi(members.getFirst()).currentReport().keyspaces();
     }
 
@@ -198,24 +201,24 @@ public final class KeyspaceRound implements AutoCloseable {
      * threads. The round's clients must be closed before.
      */
     public void checkLeaks() throws InterruptedException {
-        String complaint =
-                Eventually.await(() -> {
-                    if (listed().size() > lasting.size()) {
+        String problem =
+                Eventually.awaitNoProblem(() -> {
+                    if (listKeyspaces().size() > longLived.size()) {
                         for (Tenant tenant : tenants) {
-                            tenant.leave();
+                            tenant.purgeKeyspaces();
                         }
                     }
                     return findLeak();
                 });
-        var _ = checkPromise("a member frees what it no longer needs", complaint);
+        var _ = checkPromise("a member frees what it no longer needs", problem);
     }
 
     private @Nullable String findLeak() throws IOException {
-        List<String> ids = lasting.stream().map(each -> each.entry().id()).toList();
+        List<String> ids = longLived.stream().map(each -> each.entry().id()).toList();
         for (Map.Entry<TortureMember, MemberResources> before : resourcesBefore.entrySet()) {
             String leak =
                     MemberResources.of(before.getKey())
-                            .leakSince(before.getValue(), ids, members.size());
+                            .findLeakSince(before.getValue(), ids, members.size());
             if (leak != null) {
                 return before.getKey() + ": " + leak;
             }
@@ -224,9 +227,8 @@ public final class KeyspaceRound implements AutoCloseable {
     }
 
     /** Reports the errors in the members' logs that no fault explains. */
-    public void checkLogs(FaultLog disturbances) throws IOException {
-        LogCheck check =
-                new LogCheck(Instant.now().minusNanos(clock.getAsLong()), disturbances.all());
+    public void checkLogs(FaultLog faultLog) throws IOException {
+        LogCheck check = new LogCheck(Instant.now().minusNanos(clock.getAsLong()), faultLog.all());
         for (TortureMember member : members) {
             // Read as ISO 8859-1, which accepts any byte, because a killed process may have left
             // half a UTF-8 character.
@@ -235,21 +237,19 @@ public final class KeyspaceRound implements AutoCloseable {
                 lines.filter(line -> check.isUnexpected(member.name(), line))
                         .limit(LOG_LINES_MAX)
                         .forEach(line ->
-                                operatorLog.broken(
+                                activityLog.reportViolation(
                                         "a member logs no error without a reason",
                                         member + ": " + line));
             }
         }
     }
 
-    /**
-     * Reports a violation of the promise if there is a complaint. Returns true if there is none.
-     */
-    private boolean checkPromise(String promise, @Nullable String complaint) {
-        if (complaint != null) {
-            operatorLog.broken(promise, complaint);
+    /** Reports a violation of the promise if there is a problem. Returns true if there is none. */
+    private boolean checkPromise(String promise, @Nullable String problem) {
+        if (problem != null) {
+            activityLog.reportViolation(promise, problem);
         }
-        return complaint == null;
+        return problem == null;
     }
 
     /**
@@ -261,23 +261,23 @@ public final class KeyspaceRound implements AutoCloseable {
             member.logThreads();
             try {
                 MemberReport report = new KeyspaceApi(member).report(MemberReport.Detail.PROOF);
-                operatorLog.note(member + " is " + report.member() + " among " + report.members());
-                report.keyspaces().forEach(each -> operatorLog.note(member + " lists " + each));
-                report.replicas().forEach(each -> operatorLog.note(member + " runs " + each));
+                activityLog.note(member + " is " + report.member() + " among " + report.members());
+                report.keyspaces().forEach(each -> activityLog.note(member + " lists " + each));
+                report.replicas().forEach(each -> activityLog.note(member + " runs " + each));
             } catch (IOException e) {
-                operatorLog.note("no report: " + e.getMessage());
+                activityLog.note("no report: " + e.getMessage());
             }
         }
     }
 
     /** Returns a line for the report that counts the tenants' changes. */
     public String summary() {
-        return operatorLog.summary();
+        return activityLog.summary();
     }
 
     @Override
     public void close() {
-        stop.countDown();
+        stopSignal.countDown();
         threads.forEach(Thread::interrupt);
         ports.close();
     }

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
  * Finds the errors in a member's log that no fault of the torture round explains.
  *
  * @param start the start of the round, from which the faults' times count
+ * @param disturbances the injected faults, each with its member and period
  */
 record LogCheck(Instant start, List<Disturbance> disturbances) {
     /**
@@ -35,7 +36,7 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
             Set.of(Fault.Kind.FULL_DISK, Fault.Kind.DAMAGE, Fault.Kind.REPLACE);
 
     /** For how long after one of the {@link #HARMFUL} faults the member may still log errors. */
-    private static final long AFTERMATH_NANOS = Duration.ofSeconds(30).toNanos();
+    private static final long GRACE_NANOS = Duration.ofSeconds(30).toNanos();
 
     boolean isUnexpected(String member, String line) {
         if (BUG.matcher(line).find()) {
@@ -51,6 +52,6 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
         long nanos = Duration.between(start, time).toNanos();
         return disturbances.stream()
                 .filter(each -> each.member().equals(member) && HARMFUL.contains(each.kind()))
-                .noneMatch(each -> each.begin() <= nanos && nanos - AFTERMATH_NANOS <= each.end());
+                .noneMatch(each -> each.begin() <= nanos && nanos - GRACE_NANOS <= each.end());
     }
 }

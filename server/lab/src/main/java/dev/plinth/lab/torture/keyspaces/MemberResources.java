@@ -23,16 +23,17 @@ import org.jspecify.annotations.Nullable;
  */
 record MemberResources(List<String> threads, List<String> descriptors, List<String> files) {
     /**
-     * How many additional threads are no leak. The JVM and the member start some threads for each
-     * core only when there is work.
+     * This many additional threads do not count as a leak. The JVM and the member start some
+     * threads for each core only when there is work.
      */
-    private static final int SPARE_THREADS = 40 + 8 * Runtime.getRuntime().availableProcessors();
+    private static final int TOLERATED_THREADS =
+            40 + 8 * Runtime.getRuntime().availableProcessors();
 
     /**
-     * How many additional descriptors are no leak, for each member and each keyspace. They are for
-     * idle connections between peers, and for the files of the logs.
+     * This many additional descriptors per member and per keyspace do not count as a leak. They are
+     * for idle connections between peers, and for the files of the logs.
      */
-    private static final int SPARE_DESCRIPTORS = 32;
+    private static final int TOLERATED_DESCRIPTORS = 32;
 
     /** Matches a path in a replica's folder. The group is the keyspace's cluster ID. */
     private static final Pattern REPLICA = Pattern.compile("/keyspaces/[-a-z0-9]+\\.([0-9a-f]+)");
@@ -78,19 +79,19 @@ record MemberResources(List<String> threads, List<String> descriptors, List<Stri
      * @param ids the cluster IDs of the keyspaces that exist
      * @param members the number of members in the cluster
      */
-    @Nullable String leakSince(MemberResources before, Collection<String> ids, int members) {
+    @Nullable String findLeakSince(MemberResources before, Collection<String> ids, int members) {
         for (String file : Stream.concat(descriptors.stream(), files.stream()).toList()) {
             Matcher replica = REPLICA.matcher(file);
             if (replica.find() && !ids.contains(replica.group(1))) {
                 return "it still has a file of a keyspace that is gone: " + file;
             }
         }
-        int spare = SPARE_DESCRIPTORS * (members + ids.size());
-        if (descriptors.size() > before.descriptors.size() + spare) {
+        int tolerated = TOLERATED_DESCRIPTORS * (members + ids.size());
+        if (descriptors.size() > before.descriptors.size() + tolerated) {
             return "it had %s descriptors, and now has %s: %s"
                     .formatted(before.descriptors.size(), descriptors.size(), descriptors);
         }
-        if (threads.size() > before.threads.size() + SPARE_THREADS) {
+        if (threads.size() > before.threads.size() + TOLERATED_THREADS) {
             return "it had %s threads, and now has %s: %s"
                     .formatted(before.threads.size(), threads.size(), threads);
         }

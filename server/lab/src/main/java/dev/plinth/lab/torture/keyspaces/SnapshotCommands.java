@@ -20,7 +20,7 @@ import java.util.List;
  * @param launcher the path of {@code plinth}
  */
 record SnapshotCommands(String launcher, ProcessReaper reaper) {
-    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     Outcome create(TortureMember member, String name, Path snapshot, int port)
             throws IOException, InterruptedException {
@@ -37,7 +37,7 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
         List<String> command = new ArrayList<>(List.of(launcher, "ctl", "keyspace"));
         command.addAll(words);
         command.addAll(List.of("--from=" + snapshot, "--timeout=20s", "--write-out=json"));
-        // On a busy machine, a new JVM misses the usual limits for its first call.
+        // On a busy machine, a new JVM's first call can exceed the default timeouts.
         command.addAll(List.of("--dial-timeout=15s", "--command-timeout=15s"));
         command.addAll(member.ctlFlags());
         Path out = Path.of(snapshot + ".out");
@@ -51,8 +51,8 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
         builder.environment().put("TMPDIR", String.valueOf(snapshot.getParent()));
         Process process = reaper.start(builder);
         try {
-            if (!process.waitFor(LIMIT) || process.exitValue() != 0) {
-                throw new IOException(reason(Files.readString(errors)));
+            if (!process.waitFor(TIMEOUT) || process.exitValue() != 0) {
+                throw new IOException(extractError(Files.readString(errors)));
             }
         } finally {
             process.destroyForcibly();
@@ -65,11 +65,14 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
      * Finds the error in what ctl has printed. It leaves out the warnings, because they may quote a
      * refusal that did not end the command.
      */
-    static String reason(String errors) {
+    static String extractError(String errors) {
         int last = ("\n" + errors).lastIndexOf("\nError: ");
-        // Tenant.UNKNOWN is the phrase by which the tenant recognizes an unknown outcome.
+        // The tenant recognizes an unknown outcome by this phrase.
         return last < 0
-                ? "ctl has named no error, so the change " + Tenant.UNKNOWN + ": " + errors.strip()
+                ? "ctl has named no error, so the change "
+                        + Tenant.UNKNOWN_OUTCOME_PHRASE
+                        + ": "
+                        + errors.strip()
                 : "ctl: " + errors.substring(last).strip();
     }
 }

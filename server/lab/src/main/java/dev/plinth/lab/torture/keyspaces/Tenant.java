@@ -26,13 +26,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class Tenant {
     static final int PORTS = 2;
-    static final String CHANGES_HOLD = "an acknowledged change of a keyspace holds";
+    static final String CHANGES_HOLD_PROMISE = "an acknowledged change of a keyspace holds";
 
     /**
      * The phrase by which an error message says that the outcome is unknown. It overrides any
      * refusal that the message quotes.
      */
-    static final String UNKNOWN = "may still take effect";
+    static final String UNKNOWN_OUTCOME_PHRASE = "may still take effect";
 
     /** Phrases in the error messages of refusals, which are known to change nothing. */
     private static final List<String> REFUSALS =
@@ -44,7 +44,7 @@ final class Tenant {
                     "is leaving the cluster",
                     "are still in the cluster");
 
-    private static final Duration KEEP = Duration.ofHours(24);
+    private static final Duration FILE_RETENTION = Duration.ofHours(24);
     private static final int WRITES_MAX = 12;
     private static final int PAUSE_MILLIS_MAX = 400;
     private static final int IDLE_MILLIS_MAX = 12_000;
@@ -83,11 +83,11 @@ final class Tenant {
     /**
      * A change whose outcome is unknown.
      *
-     * @param fresh the expected contents if the change has made another group live
-     * @param keepsServing whether a keyspace of this name must be active, whether or not the change
+     * @param newContents the expected contents if the change has made another group live
+     * @param mustBeActive whether a keyspace of this name must be active, whether or not the change
      *     has happened
      */
-    private record Doubt(Contents fresh, boolean keepsServing) {}
+    private record UncertainChange(ExpectedContents newContents, boolean mustBeActive) {}
 
     @FunctionalInterface
     private interface Call {
@@ -99,18 +99,18 @@ final class Tenant {
     private final List<TortureMember> members;
     private final SnapshotCommands commands;
     private final Path snapshotFile;
-    private final OperatorLog operatorLog;
+    private final TenantActivityLog operatorLog;
     private final RandomGenerator random;
     private final TenantClient client;
     private final Expectations expected = new Expectations();
-    private int generation = 1;
-    private @Nullable Doubt doubt;
+    private int nameNumber = 1;
+    private @Nullable UncertainChange uncertainChange;
 
     /** Whether the tenant must delete all its keyspaces before it creates the next one. */
     private boolean mustPurge;
 
     /** What {@link #snapshotFile} contains; null if it is unusable. */
-    private @Nullable Contents saved;
+    private @Nullable ExpectedContents snapshotContents;
 
     /**
      * Creates a tenant that has no keyspace yet.
@@ -123,7 +123,7 @@ final class Tenant {
             List<TortureMember> members,
             SnapshotCommands commands,
             Path folder,
-            OperatorLog operatorLog,
+            TenantActivityLog operatorLog,
             RandomGenerator random) {
         this.prefix = "tenant" + number + "-";
         this.firstPort = firstPort;
@@ -136,7 +136,7 @@ final class Tenant {
     }
 
     private String name() {
-        return prefix + generation;
+        return prefix + nameNumber;
     }
 
     /** Takes one step through any member. Returns how long to wait before the next. */
@@ -144,24 +144,24 @@ final class Tenant {
         KeyspaceApi api = anyMember();
         Step step = STEPS.get(random.nextInt(STEPS.size()));
         try {
-            Group live = prepare(api);
+            Group live = checkOrPrepareLiveGroup(api);
             if (live != null) {
-                take(step, api, live);
+                performStep(step, api, live);
             }
         } catch (IOException | EtcdException e) {
             operatorLog.note("%s at %s: %s".formatted(name(), api.member(), e.getMessage()));
         }
-        boolean idles = step == Step.IDLE && doubt == null && expected.live() != null;
+        boolean idles = step == Step.IDLE && uncertainChange == null && expected.live() != null;
         return Duration.ofMillis(random.nextInt(idles ? IDLE_MILLIS_MAX : PAUSE_MILLIS_MAX));
     }
 
     /**
-     * Takes one step towards an active keyspace, and checks its contents if there is one. Returns
-     * null after that check, and otherwise what is still missing.
+     * Checks the contents of the active keyspace, and returns null. If no keyspace is active, it
+     * takes one step towards one instead, and returns the problem.
      */
-    @Nullable String finish() throws IOException, InterruptedException {
+    @Nullable String tryFinalCheck() throws IOException, InterruptedException {
         KeyspaceApi api = anyMember();
-        Group live = prepare(api);
+        Group live = checkOrPrepareLiveGroup(api);
         if (live == null) {
             return name() + " does not become active";
         }
@@ -170,7 +170,7 @@ final class Tenant {
     }
 
     /** Deletes all its keyspaces for good. */
-    void leave() throws IOException {
+    void purgeKeyspaces() throws IOException {
         KeyspaceApi api = anyMember();
         purgeAll(api, api.currentReport().keyspaces());
     }
@@ -180,21 +180,22 @@ final class Tenant {
     }
 
     /**
-     * Checks the list of keyspaces, and returns the live group. If there is none, or the last
-     * change is in doubt, it takes a step towards a new one and returns null.
+     * Checks the list of keyspaces, and returns the live group. If there is none, or the outcome of
+     * the last change is unknown, takes a step towards a new live group and returns null.
      */
-    private @Nullable Group prepare(KeyspaceApi api) throws IOException, InterruptedException {
+    private @Nullable Group checkOrPrepareLiveGroup(KeyspaceApi api)
+            throws IOException, InterruptedException {
         List<KeyspaceEntry> listed = api.currentReport().keyspaces();
-        if (doubt != null) {
-            resolve(doubt, api.member(), listed);
+        if (uncertainChange != null) {
+            resolve(uncertainChange, api.member(), listed);
             return null;
         }
-        String contradiction = expected.contradiction(listed);
+        String contradiction = expected.findMismatch(listed);
         if (contradiction != null) {
-            operatorLog.broken(
-                    CHANGES_HOLD,
+            operatorLog.reportViolation(
+                    CHANGES_HOLD_PROMISE,
                     "the list at %s is %s; %s".formatted(api.member(), listed, contradiction));
-            abandon();
+            abandonName();
         }
         Group live = expected.live();
         if (mustPurge) {
@@ -206,28 +207,29 @@ final class Tenant {
     }
 
     /**
-     * Makes a keyspace active: it undeletes a kept one, creates one from the snapshot, or creates
-     * an empty one.
+     * Makes a keyspace active: it undeletes one whose files were kept, creates one from the
+     * snapshot, or creates an empty one.
      */
     private void activateAny(KeyspaceApi api) throws InterruptedException {
         List<Group> kept = expected.kept();
-        Contents snapshot = saved;
+        ExpectedContents snapshot = snapshotContents;
         int port = anyPort();
         if (!kept.isEmpty() && random.nextBoolean()) {
             Group group = kept.get(random.nextInt(kept.size()));
-            activate(
+            changeAndExpectLive(
                     "undelete",
                     api,
                     group.contents(),
                     () -> api.undelete(name(), group.entry().id()));
         } else if (snapshot != null && random.nextBoolean()) {
-            activate(
+            changeAndExpectLive(
                     "create --from",
                     api,
                     snapshot.copy(),
                     () -> commands.create(api.member(), name(), snapshotFile, port));
         } else {
-            activate("create", api, new Contents(), () -> api.create(name(), port));
+            changeAndExpectLive(
+                    "create", api, new ExpectedContents(), () -> api.create(name(), port));
         }
     }
 
@@ -235,16 +237,16 @@ final class Tenant {
         return firstPort + random.nextInt(PORTS);
     }
 
-    private void take(Step step, KeyspaceApi api, Group live)
+    private void performStep(Step step, KeyspaceApi api, Group live)
             throws IOException, InterruptedException {
         TortureMember member = api.member();
-        Contents snapshot = saved;
+        ExpectedContents snapshot = snapshotContents;
         switch (step) {
             case VISIT, IDLE -> client.visit(member, live, random.nextInt(WRITES_MAX));
             case UPDATE -> {
                 int port = anyPort();
                 long quota = KeyspaceApi.QUOTA_BYTES - random.nextInt(1 << 30);
-                activate(
+                changeAndExpectLive(
                         "update",
                         api,
                         live.contents(),
@@ -252,48 +254,54 @@ final class Tenant {
             }
             case RESTORE -> {
                 if (snapshot == null) {
-                    save(member, live);
+                    saveSnapshot(member, live);
                 } else {
-                    activate(
+                    changeAndExpectLive(
                             "restore",
                             api,
-                            snapshot.replacing(live.contents()),
+                            snapshot.restoredOver(live.contents()),
                             () -> commands.restore(member, name(), snapshotFile));
                 }
             }
             case DELETE, PURGE -> delete(api, live, /* isKept= */ step == Step.DELETE);
         }
         if (step == Step.VISIT && random.nextInt(4) == 0) {
-            save(member, live);
+            saveSnapshot(member, live);
         }
     }
 
-    private void save(TortureMember member, Group live) throws IOException {
+    private void saveSnapshot(TortureMember member, Group live) throws IOException {
         // If saving fails, the file is unusable.
-        saved = null;
-        saved = client.save(member, live, snapshotFile);
+        snapshotContents = null;
+        snapshotContents = client.saveSnapshot(member, live, snapshotFile);
     }
 
     /** Makes a change after which a group with these contents must be live. */
-    private void activate(String what, KeyspaceApi api, Contents contents, Call call)
+    private void changeAndExpectLive(
+            String what, KeyspaceApi api, ExpectedContents contents, Call call)
             throws InterruptedException {
         Outcome outcome =
-                change(
+                attemptChange(
                         what,
                         api,
-                        new Doubt(contents, /* keepsServing= */ expected.live() != null),
+                        new UncertainChange(contents, /* mustBeActive= */ expected.live() != null),
                         call);
         if (outcome != null) {
-            expected.activated(new Group(Objects.requireNonNull(outcome.keyspace()), contents));
+            expected.recordActivation(
+                    new Group(Objects.requireNonNull(outcome.keyspace()), contents));
         }
     }
 
     private void delete(KeyspaceApi api, Group live, boolean isKept) throws InterruptedException {
-        Duration keep = isKept ? KEEP : Duration.ZERO;
+        Duration keep = isKept ? FILE_RETENTION : Duration.ZERO;
         Call call = () -> api.delete(name(), live.entry().id(), keep);
-        if (change("delete", api, new Doubt(live.contents(), /* keepsServing= */ false), call)
+        if (attemptChange(
+                        "delete",
+                        api,
+                        new UncertainChange(live.contents(), /* mustBeActive= */ false),
+                        call)
                 != null) {
-            expected.deleted(live, isKept);
+            expected.recordDeletion(live, isKept);
             client.checkGone(api.member(), live);
         }
     }
@@ -302,28 +310,30 @@ final class Tenant {
      * Makes a change, and returns its outcome if it is acknowledged. Otherwise it returns null, and
      * remembers {@code ifUnknown} unless the change was clearly refused.
      */
-    private @Nullable Outcome change(String what, KeyspaceApi api, Doubt ifUnknown, Call call)
+    private @Nullable Outcome attemptChange(
+            String what, KeyspaceApi api, UncertainChange ifUnknown, Call call)
             throws InterruptedException {
         String subject = "%s: %s at %s".formatted(name(), what, api.member());
         operatorLog.note(subject + " begins");
         try {
             Outcome outcome = call.make();
             operatorLog.note(subject + " is done: " + outcome);
-            operatorLog.count(what);
+            operatorLog.countChange(what);
             return outcome;
         } catch (IOException e) {
             String reason = String.valueOf(e.getMessage());
             boolean isRefused = isRefusal(reason);
             String verdict = isRefused ? "refused" : "in doubt";
             operatorLog.note("%s is %s: %s".formatted(subject, verdict, reason));
-            operatorLog.count(verdict);
-            doubt = isRefused ? null : ifUnknown;
+            operatorLog.countChange(verdict);
+            uncertainChange = isRefused ? null : ifUnknown;
             return null;
         }
     }
 
     static boolean isRefusal(String reason) {
-        return !reason.contains(UNKNOWN) && REFUSALS.stream().anyMatch(reason::contains);
+        return !reason.contains(UNKNOWN_OUTCOME_PHRASE)
+                && REFUSALS.stream().anyMatch(reason::contains);
     }
 
     /**
@@ -331,7 +341,7 @@ final class Tenant {
      * gives up the name. Throws while a creation is still under way, so that a later step looks
      * again.
      */
-    private void resolve(Doubt open, TortureMember member, List<KeyspaceEntry> listed)
+    private void resolve(UncertainChange change, TortureMember member, List<KeyspaceEntry> listed)
             throws IOException {
         List<KeyspaceEntry> own =
                 listed.stream()
@@ -340,25 +350,26 @@ final class Tenant {
         if (own.stream().anyMatch(each -> each.state() == Keyspace.State.CREATING)) {
             throw new IOException("it is still being created: " + own);
         }
-        if (own.size() > 1 || (own.isEmpty() && open.keepsServing())) {
-            operatorLog.broken(CHANGES_HOLD, "%s has %s for %s".formatted(member, own, name()));
+        if (own.size() > 1 || (own.isEmpty() && change.mustBeActive())) {
+            operatorLog.reportViolation(
+                    CHANGES_HOLD_PROMISE, "%s has %s for %s".formatted(member, own, name()));
         } else if (!own.isEmpty()) {
             KeyspaceEntry entry = own.getFirst();
             Group live = expected.live();
-            Contents contents =
+            ExpectedContents contents =
                     live != null && live.entry().id().equals(entry.id())
                             ? live.contents()
-                            : open.fresh();
+                            : change.newContents();
             client.visit(member, new Group(entry, contents), /* writes= */ 0);
         }
-        abandon();
+        abandonName();
     }
 
     /** Goes on under a new name. A later step deletes all keyspaces of this tenant. */
-    private void abandon() {
-        doubt = null;
+    private void abandonName() {
+        uncertainChange = null;
         expected.forget();
-        generation++;
+        nameNumber++;
         mustPurge = true;
     }
 

@@ -19,30 +19,31 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * The only client of a {@link Tenant}'s keyspaces, which checks that they contain its writes and no
- * others. Each visit has a new connection, and begins with a read of everything. A failed call
- * throws an {@link IOException} or an {@link EtcdException}.
+ * The only client of a {@link Tenant}'s keyspaces. It checks that they contain its own writes and
+ * no others. A {@link Group} is a keyspace's raft group, with the contents that it should have.
+ * Each {@link #visit} opens a new connection, and first reads all keys. A failed call throws an
+ * {@link IOException} or an {@link EtcdException}.
  */
 final class TenantClient {
     /**
-     * The distance between the write numbers of two tenants. It is above the numbers of all other
-     * clients, so that no two stores have the same value.
+     * Tenant n numbers its writes from n times this value. That is above the numbers of all other
+     * clients, so no two stores contain the same value.
      */
-    private static final long TENANT_STEP = 100_000_000_000_000_000L;
+    private static final long NUMBERS_PER_TENANT = 100_000_000_000_000_000L;
 
-    private static final Duration REFUSAL_LIMIT = Duration.ofMillis(500);
+    private static final Duration GONE_CHECK_TIMEOUT = Duration.ofMillis(500);
 
-    private final OperatorLog operatorLog;
-    private long lastValue;
+    private final TenantActivityLog operatorLog;
+    private long lastWriteNumber;
 
     /**
      * Creates the client, and does not connect yet.
      *
      * @param tenant the tenant's number, counted from 1
      */
-    TenantClient(int tenant, OperatorLog operatorLog) {
+    TenantClient(int tenant, TenantActivityLog operatorLog) {
         this.operatorLog = operatorLog;
-        this.lastValue = tenant * TENANT_STEP;
+        this.lastWriteNumber = tenant * NUMBERS_PER_TENANT;
     }
 
     /** Connects to the keyspace at a member, checks its contents, and makes some writes. */
@@ -50,14 +51,16 @@ final class TenantClient {
         try (PlinthClient client = member.newClient(group.entry().address().port())) {
             checkContents(client, member, group);
             for (int i = 0; i < writes; i++) {
-                long number = ++lastValue;
-                group.contents().sending(number);
+                long number = ++lastWriteNumber;
+                group.contents().recordSent(number);
                 Header header =
                         client.kv()
-                                .put(Bytes.of(Contents.key(number)), NumberedValues.of(number))
+                                .put(
+                                        Bytes.of(ExpectedContents.key(number)),
+                                        NumberedValues.of(number))
                                 .header();
                 requireSameKeyspace(header, member, group);
-                group.contents().acknowledged(number, header.revision());
+                group.contents().recordAcknowledged(number, header.revision());
                 operatorLog.note(
                         "%s: %s has acknowledged #%s at revision %s"
                                 .formatted(name(group), member, number, header.revision()));
@@ -66,12 +69,12 @@ final class TenantClient {
     }
 
     /** Saves a snapshot, and returns what it contains. */
-    Contents save(TortureMember member, Group group, Path file) throws IOException {
+    ExpectedContents saveSnapshot(TortureMember member, Group group, Path file) throws IOException {
         try (PlinthClient client = member.newClient(group.entry().address().port());
                 OutputStream out = Files.newOutputStream(file)) {
             checkContents(client, member, group);
             var _ =
-                    client.with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_LIMIT))
+                    client.with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_TIMEOUT))
                             .maintenance()
                             .snapshot(out);
             operatorLog.note("%s: saved a snapshot at %s".formatted(name(group), member));
@@ -86,13 +89,13 @@ final class TenantClient {
     void checkGone(TortureMember acknowledger, Group group) {
         try (PlinthClient client = acknowledger.newClient(group.entry().address().port())) {
             Header header =
-                    client.with(CallOptions.DEFAULT.withDeadline(REFUSAL_LIMIT))
+                    client.with(CallOptions.DEFAULT.withDeadline(GONE_CHECK_TIMEOUT))
                             .kv()
                             .range(Range.key(Bytes.of("gone")))
                             .header();
-            if (isOf(header, group)) {
-                operatorLog.broken(
-                        Tenant.CHANGES_HOLD,
+            if (isFromGroup(header, group)) {
+                operatorLog.reportViolation(
+                        Tenant.CHANGES_HOLD_PROMISE,
                         "%s serves %s after it has deleted it"
                                 .formatted(acknowledger, name(group)));
             }
@@ -107,11 +110,11 @@ final class TenantClient {
         requireSameKeyspace(result.header(), member, group);
         String contradiction =
                 group.contents()
-                        .contradiction(
+                        .checkAndRecordRead(
                                 result.header().revision(),
                                 result.items().stream().map(KeyVersion::of).toList());
         if (contradiction != null) {
-            operatorLog.broken(
+            operatorLog.reportViolation(
                     "a keyspace has its own writes, and no others",
                     "%s at %s: %s".formatted(name(group), member, contradiction));
         }
@@ -123,14 +126,14 @@ final class TenantClient {
      */
     private static void requireSameKeyspace(Header header, TortureMember member, Group group)
             throws IOException {
-        if (!isOf(header, group)) {
+        if (!isFromGroup(header, group)) {
             throw new IOException(
                     "%s serves %s at the port of %s"
                             .formatted(member, MemberIds.text(header.clusterId()), name(group)));
         }
     }
 
-    private static boolean isOf(Header header, Group group) {
+    private static boolean isFromGroup(Header header, Group group) {
         return header.clusterId() == MemberIds.parse(group.entry().id());
     }
 

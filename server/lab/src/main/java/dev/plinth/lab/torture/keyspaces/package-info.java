@@ -1,4 +1,7 @@
-/** Keyspaces that come and go during a round, and the checks of all keyspaces at its end. */
+/**
+ * Creates, changes and deletes keyspaces during a round of the torture test, and checks all
+ * keyspaces at the round's end.
+ */
 @NullMarked
 package dev.plinth.lab.torture.keyspaces;
 

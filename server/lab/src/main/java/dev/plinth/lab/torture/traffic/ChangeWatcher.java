@@ -26,8 +26,8 @@ public final class ChangeWatcher implements AutoCloseable {
     private static final long RETRY_MILLIS = 50;
 
     private final StoreAccess access;
-    private final String member;
-    private final ChangeLog log;
+    private final String memberName;
+    private final ChangeLog changeLog;
     private final Violations violations;
     private final LongSupplier clock;
     private final PlinthClient client;
@@ -35,25 +35,26 @@ public final class ChangeWatcher implements AutoCloseable {
     private volatile boolean isClosing;
 
     public ChangeWatcher(
-            StoreAccess member, ChangeLog log, Violations violations, LongSupplier clock) {
-        this.access = member;
-        this.member = member.name();
-        this.log = log;
+            StoreAccess access, ChangeLog changeLog, Violations violations, LongSupplier clock) {
+        this.access = access;
+        this.memberName = access.name();
+        this.changeLog = changeLog;
         this.violations = violations;
         this.clock = clock;
-        // Turn off keep-alive pings with a time of zero: if a busy machine answered one late, the
-        // client would reopen a watch that no
-        // fault has hit.
+        // A time of zero turns off keep-alive pings. If a busy machine answered one late, the
+        // client would reopen a watch that no fault has hit.
         this.client =
-                member.clientBuilder().keepAlive(Duration.ZERO, Duration.ofSeconds(5)).build();
-        this.thread = Thread.ofVirtual().name("historian-" + member).start(this::run);
+                access.clientBuilder().keepAlive(Duration.ZERO, Duration.ofSeconds(5)).build();
+        this.thread = Thread.ofVirtual().name("historian-" + access).start(this::run);
     }
 
     private void run() {
         while (!isClosing) {
             try (WatchCursor cursor =
                     client.watches()
-                            .open(WatchSpec.of(KeyRange.all()).from(log.position(member) + 1))) {
+                            .open(
+                                    WatchSpec.of(KeyRange.all())
+                                            .from(changeLog.position(memberName) + 1))) {
                 while (true) {
                     if (cursor.next() instanceof WatchSignal.Batch batch) {
                         report(batch.items());
@@ -62,13 +63,13 @@ public final class ChangeWatcher implements AutoCloseable {
             } catch (EtcdException.Compacted e) {
                 handleCompaction(e.compactRevision());
             } catch (EtcdException e) {
-                if (access.member().refusesAsLearner(e)) {
+                if (access.member().isExpectedLearnerRefusal(e)) {
                     pause();
                 } else if (!isClosing) {
                     violations.addAt(
                             clock.getAsLong(),
                             "a watch stays open",
-                            "the one at %s ended: %s".formatted(member, e.getMessage()));
+                            "the one at %s ended: %s".formatted(memberName, e.getMessage()));
                     pause();
                 }
             }
@@ -99,7 +100,7 @@ public final class ChangeWatcher implements AutoCloseable {
                                     KeyVersion.deletion(LongKeys.name(delete.key()), revision);
                         });
             }
-            log.reported(member, revision, changed, time);
+            changeLog.recordRevision(memberName, revision, changed, time);
             begin = next;
         }
     }
@@ -110,7 +111,7 @@ public final class ChangeWatcher implements AutoCloseable {
      * is still there, the end of its watch is a violation.
      */
     private void handleCompaction(long compactRevision) {
-        long position = log.position(member);
+        long position = changeLog.position(memberName);
         if (compactRevision <= position + 1) {
             violations.addAt(
                     clock.getAsLong(),
@@ -118,12 +119,12 @@ public final class ChangeWatcher implements AutoCloseable {
                     String.format(
                             Locale.ROOT,
                             "the watcher at %s had reported everything up to revision %d; revision %d was compacted",
-                            member,
+                            memberName,
                             position,
                             compactRevision));
             pause();
         }
-        log.skipped(member, Math.max(position, compactRevision - 1));
+        changeLog.recordSkip(memberName, Math.max(position, compactRevision - 1));
     }
 
     @Override

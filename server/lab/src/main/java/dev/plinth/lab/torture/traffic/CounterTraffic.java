@@ -15,12 +15,12 @@ import java.util.random.RandomGenerator;
 final class CounterTraffic implements Traffic {
     private static final int KEYS = 5;
 
-    // A step draws a number below 100, and makes the call of the first bound that is above that
-    // number. From the last bound on, it deletes the key.
+    // A step draws a number below 100. These cumulative percentages choose the call. The remaining
+    // steps delete the key.
     private static final int READS_BELOW = 40;
     private static final int SERIALIZABLE_READS_BELOW = 45;
-    private static final int INCREASES_BELOW = 85;
-    private static final int WRITES_BELOW = 98;
+    private static final int SWAPS_BELOW = 85;
+    private static final int PUTS_BELOW = 98;
 
     /** The state in which each client last saw each key. */
     private final Map<Integer, Map<String, KeyVersion>> seen = new ConcurrentHashMap<>();
@@ -36,14 +36,12 @@ final class CounterTraffic implements Traffic {
         if (choice < SERIALIZABLE_READS_BELOW) {
             return caller.getSerializable(key).isPresent();
         }
-        if (choice < INCREASES_BELOW) {
+        if (choice < SWAPS_BELOW) {
             // A compare-and-swap: replace the key if it is still as this client last saw it.
             KeyVersion last = seenBy(caller).getOrDefault(key, KeyVersion.absent(key));
-            return remember(caller, caller.replace(last, RecordingClient.NO_LEASE));
+            return remember(caller, caller.compareAndSwap(last, RecordingClient.NO_LEASE));
         }
-        return choice < WRITES_BELOW
-                ? caller.put(key, RecordingClient.NO_LEASE)
-                : caller.delete(key);
+        return choice < PUTS_BELOW ? caller.put(key, RecordingClient.NO_LEASE) : caller.delete(key);
     }
 
     private Map<String, KeyVersion> seenBy(RecordingClient caller) {

@@ -18,7 +18,7 @@ public final class EndpointPicker {
     public record Endpoint(String member, PlinthClient client) {}
 
     private final List<Endpoint> endpoints;
-    private final Map<String, Long> avoidedUntil = new HashMap<>();
+    private final Map<String, Long> avoidedUntilNanos = new HashMap<>();
     private Endpoint current;
 
     /** Begins at the first endpoint. */
@@ -35,12 +35,13 @@ public final class EndpointPicker {
      * Chooses a member other than {@code member} at random, if possible one that has not failed
      * lately. Returns the current endpoint if there is no other member.
      */
-    Endpoint otherThan(String member, long now, RandomGenerator random) {
+    Endpoint otherThan(String member, long nowNanos, RandomGenerator random) {
         List<Endpoint> others =
                 endpoints.stream().filter(endpoint -> !endpoint.member.equals(member)).toList();
         List<Endpoint> working =
                 others.stream()
-                        .filter(endpoint -> avoidedUntil.getOrDefault(endpoint.member, 0L) <= now)
+                        .filter(endpoint ->
+                                avoidedUntilNanos.getOrDefault(endpoint.member, 0L) <= nowNanos)
                         .toList();
         List<Endpoint> choices = working.isEmpty() ? others : working;
         return choices.isEmpty() ? current : choices.get(random.nextInt(choices.size()));
@@ -51,7 +52,7 @@ public final class EndpointPicker {
     }
 
     /** Notes that the current member has failed a call, so that it is avoided for a while. */
-    void failed(long now) {
-        avoidedUntil.put(current.member, now + AVOID_NANOS);
+    void recordFailure(long nowNanos) {
+        avoidedUntilNanos.put(current.member, nowNanos + AVOID_NANOS);
     }
 }

@@ -24,11 +24,11 @@ import java.util.Optional;
  */
 final class Informer implements AutoCloseable {
     private static final String WATCH_IS_COMPLETE = "a watch reports every change once, in order";
-    private static final Duration CALL_LIMIT = Duration.ofSeconds(5);
+    private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
     private static final long RETRY_MILLIS = 100;
 
     /** How long a watch may take to catch up when nothing changes any more. */
-    private static final long QUIET_NANOS = Duration.ofMinutes(3).toNanos();
+    private static final long CATCH_UP_TIMEOUT_NANOS = Duration.ofMinutes(3).toNanos();
 
     /**
      * If members keep at least this many log entries for slow followers, a follower needs a
@@ -40,8 +40,11 @@ final class Informer implements AutoCloseable {
     private final StoreAccess member;
     private final String prefix;
     private final PlinthClient client;
-    private final RecordingClient caller;
+    private final RecordingClient recordingClient;
+
+    /** For each watch so far, its start revision and the changes that it has reported. */
     private final WatchPeriods periods = new WatchPeriods();
+
     private final Thread thread;
     private volatile boolean isClosing;
 
@@ -49,24 +52,23 @@ final class Informer implements AutoCloseable {
         this.context = context;
         this.member = member;
         this.prefix = prefix;
-        // Turn off keep-alive pings with a time of zero: if a busy machine answered one late, the
-        // client would reopen a watch that no
-        // fault has hit.
+        // A time of zero turns off keep-alive pings. If a busy machine answered one late, the
+        // client would reopen a watch that no fault has hit.
         this.client =
                 member.clientBuilder()
-                        .keepAlive(Duration.ZERO, CALL_LIMIT)
-                        .defaultDeadline(CALL_LIMIT)
+                        .keepAlive(Duration.ZERO, CALL_TIMEOUT)
+                        .defaultDeadline(CALL_TIMEOUT)
                         .build();
-        this.caller = context.callers().apply(member, client);
+        this.recordingClient = context.clientFactory().apply(member, client);
         this.thread = Thread.ofVirtual().name("informer-" + member).start(this::run);
     }
 
     private void run() {
         try {
             while (!isClosing) {
-                Optional<List<KeyVersion>> listed = caller.list(prefix);
+                Optional<List<KeyVersion>> listed = recordingClient.list(prefix);
                 if (listed.isPresent()) {
-                    watch(caller.history().getLast().revision());
+                    watch(recordingClient.history().getLast().revision());
                 }
                 Thread.sleep(RETRY_MILLIS);
             }
@@ -78,19 +80,20 @@ final class Informer implements AutoCloseable {
     /** Records the changes after the revision of a list, until the watch ends. */
     private void watch(long revision) {
         periods.begin(revision);
-        long opened = context.clock().getAsLong();
+        long openedNanos = context.clock().getAsLong();
         WatchSpec spec = WatchSpec.prefix(Bytes.of(prefix)).from(revision + 1);
         try (WatchCursor cursor = client.watches().open(spec)) {
             while (true) {
                 if (cursor.next() instanceof WatchSignal.Batch batch) {
-                    periods.reported(batch.items().stream().map(Informer::item).toList());
+                    periods.recordChanges(
+                            batch.items().stream().map(Informer::toKeyVersion).toList());
                 }
             }
         } catch (EtcdException.Compacted e) {
-            checkEndByCompaction(opened, e.compactRevision());
+            checkEndByCompaction(openedNanos, e.compactRevision());
         } catch (EtcdException e) {
-            if (!isClosing && !member.member().refusesAsLearner(e)) {
-                context.broken(
+            if (!isClosing && !member.member().isExpectedLearnerRefusal(e)) {
+                context.reportViolation(
                         "a watch stays open",
                         "the watch of %s at %s ended: %s"
                                 .formatted(prefix, member, e.getMessage()));
@@ -98,7 +101,7 @@ final class Informer implements AutoCloseable {
         }
     }
 
-    private static KeyVersion item(WatchItem item) {
+    private static KeyVersion toKeyVersion(WatchItem item) {
         return switch (item) {
             case WatchItem.Put put -> KeyVersion.of(put.now());
             case WatchItem.Delete delete ->
@@ -107,25 +110,24 @@ final class Informer implements AutoCloseable {
     }
 
     /**
-     * Reports a violation if a compaction has ended a watch that nothing has interrupted. Such a
-     * watch has missed nothing, even if its keys have not changed for long, so compaction must not
-     * end it. Faults interrupt watches, and so does a snapshot that the leader sends to a slow
-     * follower.
+     * Reports a violation if a compaction has ended an uninterrupted watch. Such a watch has missed
+     * nothing, even if its keys have not changed for long, so compaction must not end it. Faults
+     * interrupt watches, and so does a snapshot that the leader sends to a slow follower.
      */
-    private void checkEndByCompaction(long opened, long revision) {
+    private void checkEndByCompaction(long openedNanos, long revision) {
         boolean snapshotsNeedFault =
                 context.members().size() == 1
                         || context.limits().catchUpEntries() >= CATCH_UP_ENTRIES_MIN;
         long now = context.clock().getAsLong();
-        if (snapshotsNeedFault && !context.disturbances().isAnyBetween(opened, now)) {
-            context.broken(
+        if (snapshotsNeedFault && !context.faultLog().hasFaultBetween(openedNanos, now)) {
+            context.reportViolation(
                     "a watch ends as compacted only if it missed changes",
                     String.format(
                             Locale.ROOT,
                             "the watch of %s at %s was open since %.1f s without a fault, and the compaction of revision %d ended it",
                             prefix,
                             member,
-                            opened / 1e9,
+                            openedNanos / 1e9,
                             revision));
         }
     }
@@ -135,9 +137,9 @@ final class Informer implements AutoCloseable {
      * changes any more.
      */
     void check() throws InterruptedException {
-        String difference = periods.difference(this::changesSince, QUIET_NANOS);
+        String difference = periods.awaitAndCompare(this::changesSince, CATCH_UP_TIMEOUT_NANOS);
         if (difference != null) {
-            context.broken(
+            context.reportViolation(
                     WATCH_IS_COMPLETE,
                     "the watch of %s at %s %s".formatted(prefix, member, difference));
         }
@@ -145,9 +147,9 @@ final class Informer implements AutoCloseable {
 
     private List<KeyVersion> changesSince(long revision) {
         List<KeyVersion> changes = new ArrayList<>();
-        long last = context.log().last();
+        long last = context.changeLog().lastRevision();
         for (long each = revision + 1; each <= last; each++) {
-            for (KeyVersion item : context.log().at(each)) {
+            for (KeyVersion item : context.changeLog().changesAt(each)) {
                 if (item.key().startsWith(prefix)) {
                     changes.add(item);
                 }

@@ -8,10 +8,10 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * The traffic {@code kubernetes} of a torture round. Clients replace objects unless somebody else
- * has changed them, nodes report regularly, and clients list namespaces. Each member serves a watch
- * of everything, one of a namespace, and some of keys that hardly ever change. A step returns
- * whether all its calls were answered.
+ * The traffic {@code kubernetes} of a torture round, which imitates an API server. Clients update
+ * pods and nodes with compare-and-swap, delete pods, and list namespaces. Each member serves
+ * several watches: one of all keys, one of a namespace, and one of each <em>setting</em>, a key
+ * that hardly ever changes. A step returns whether all its calls were answered.
  */
 final class KubernetesTraffic implements Traffic {
     private static final String ROOT = "registry/";
@@ -20,8 +20,8 @@ final class KubernetesTraffic implements Traffic {
     private static final int NODES = 10;
     private static final int SETTINGS = 3;
 
-    // A step draws a number below 1,000, and does the work of the first bound that is above that
-    // number. From the last bound on, it changes a setting.
+    // A step draws a number below 1,000. These cumulative bounds choose what it does. The remaining
+    // steps change a setting.
     private static final int NODE_REPORTS_BELOW = 350;
     private static final int POD_CHANGES_BELOW = 750;
     private static final int POD_DELETIONS_BELOW = 850;
@@ -61,7 +61,7 @@ final class KubernetesTraffic implements Traffic {
         if (choice < POD_DELETIONS_BELOW) {
             Optional<KeyVersion> seen = caller.get(pod);
             return seen.isPresent()
-                    && (!seen.get().exists() || caller.remove(seen.get()).isPresent());
+                    && (!seen.get().exists() || caller.compareAndDelete(seen.get()).isPresent());
         }
         return choice < LISTS_BELOW
                 ? caller.list(namespace(random.nextInt(NAMESPACES))).isPresent()
@@ -76,8 +76,8 @@ final class KubernetesTraffic implements Traffic {
         Optional<KeyVersion> seen = caller.get(key);
         while (seen.isPresent()) {
             KeyVersion before = seen.get();
-            seen = caller.replace(before, RecordingClient.NO_LEASE);
-            if (seen.isPresent() && caller.hasWritten(seen.get())) {
+            seen = caller.compareAndSwap(before, RecordingClient.NO_LEASE);
+            if (seen.isPresent() && caller.isOwnLastWrite(seen.get())) {
                 return true;
             }
         }

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.random.RandomGenerator;
 
 /**
- * The traffic {@code leases} of a torture round, which also runs beside every other traffic.
+ * The kind of torture traffic that is named {@code leases}. It also runs beside every other kind.
  * Clients grant leases with one key each, and renew them, revoke them or let them expire. A {@link
  * LeaseLedger} checks that none ends early. In the end, all keys must be gone.
  */
@@ -21,7 +21,7 @@ public final class LeaseTraffic implements Traffic {
     private static final int TTL_SECONDS_MIN = 2;
     private static final int TTL_SECONDS_MAX = 6;
     private static final long STEP_MILLIS = 20;
-    private static final Duration END_LIMIT = Duration.ofSeconds(60);
+    private static final Duration EXPIRY_TIMEOUT = Duration.ofSeconds(60);
 
     /** What the clients do with their leases. */
     public enum Usage {
@@ -52,7 +52,7 @@ public final class LeaseTraffic implements Traffic {
     private final TrafficContext context;
 
     /** The leases that each client still renews, by the client's number. */
-    private final Map<Integer, List<Lease>> live = new ConcurrentHashMap<>();
+    private final Map<Integer, List<Lease>> leasesByClient = new ConcurrentHashMap<>();
 
     /** The member through which each lease was granted, by lease ID. */
     private final Map<Long, String> granters = new ConcurrentHashMap<>();
@@ -66,61 +66,62 @@ public final class LeaseTraffic implements Traffic {
 
     @Override
     public boolean step(RecordingClient caller) throws InterruptedException {
-        List<Lease> own = live.computeIfAbsent(caller.number(), _ -> new ArrayList<>());
+        List<Lease> ownLeases =
+                leasesByClient.computeIfAbsent(caller.number(), _ -> new ArrayList<>());
         RandomGenerator random = caller.random();
         Thread.sleep(random.nextLong(STEP_MILLIS));
-        if (own.size() < usage.leasesPerClient) {
-            return grant(caller, own);
+        if (ownLeases.size() < usage.leasesPerClient) {
+            return grant(caller, ownLeases);
         }
-        Lease lease = own.get(random.nextInt(own.size()));
+        Lease lease = ownLeases.get(random.nextInt(ownLeases.size()));
         int choice = random.nextInt(1_000);
         try {
             if (choice < usage.renewalsBelow) {
-                long sent = caller.now();
+                long sentNanos = caller.now();
                 Duration ttl = caller.client().leases().renewOnce(lease.id());
-                ledger.acknowledged(lease.id(), caller.member(), sent, ttl);
-                caller.moveOn();
+                ledger.recordGrantOrRenewal(lease.id(), caller.member(), sentNanos, ttl);
+                caller.switchMember();
                 return true;
             }
-            own.remove(lease);
+            ownLeases.remove(lease);
             if (choice < usage.revocationsBelow) {
-                ledger.revoking(lease.id(), caller.now());
+                ledger.recordRevokeStart(lease.id(), caller.now());
                 lease.revoke();
             }
             return true;
         } catch (EtcdException.LeaseNotFound _) {
-            own.remove(lease);
+            ownLeases.remove(lease);
             // As in etcd, a deposed leader may not know a lease that its successor has granted. So
             // only the member that has granted the lease is believed.
             if (caller.member().equals(granters.get(lease.id()))) {
-                ledger.seenGone(lease.id(), caller.now());
+                ledger.recordGone(lease.id(), caller.now());
             }
             return true;
         } catch (EtcdException _) {
-            caller.failed();
-            // Give the lease up in three of four cases, since a later renewal would hide that the
-            // cluster has lost the last acknowledged renewal.
+            caller.avoidCurrentMember();
+            // Stop renewing the lease in three of four cases. If the cluster has lost the last
+            // acknowledged renewal, another renewal would hide that.
             if (random.nextInt(4) > 0) {
-                own.remove(lease);
+                ownLeases.remove(lease);
             }
             return false;
         }
     }
 
-    private boolean grant(RecordingClient caller, List<Lease> own) {
-        long sent = caller.now();
+    private boolean grant(RecordingClient caller, List<Lease> ownLeases) {
+        long sentNanos = caller.now();
         Lease lease;
         try {
             int seconds = caller.random().nextInt(TTL_SECONDS_MIN, TTL_SECONDS_MAX + 1);
             lease = caller.client().leases().grant(Duration.ofSeconds(seconds));
         } catch (EtcdException _) {
-            caller.failed();
+            caller.avoidCurrentMember();
             return false;
         }
         granters.put(lease.id(), caller.member());
-        ledger.acknowledged(lease.id(), caller.member(), sent, lease.ttl());
-        own.add(lease);
-        caller.moveOn();
+        ledger.recordGrantOrRenewal(lease.id(), caller.member(), sentNanos, lease.ttl());
+        ownLeases.add(lease);
+        caller.switchMember();
         return caller.put(keyOf(lease), lease.id());
     }
 
@@ -131,23 +132,23 @@ public final class LeaseTraffic implements Traffic {
 
     @Override
     public void settle(RecordingClient caller) throws InterruptedException {
-        long limit = caller.now() + END_LIMIT.toNanos();
-        while (caller.now() < limit) {
+        long deadlineNanos = caller.now() + EXPIRY_TIMEOUT.toNanos();
+        while (caller.now() < deadlineNanos) {
             if (caller.list(ROOT).filter(List::isEmpty).isPresent()) {
                 return;
             }
             Thread.sleep(10 * STEP_MILLIS);
         }
-        context.broken(
+        context.reportViolation(
                 "leases expire",
                 String.format(
                         Locale.ROOT,
                         "there are still keys of leases that nobody has renewed for %d s",
-                        END_LIMIT.toSeconds()));
+                        EXPIRY_TIMEOUT.toSeconds()));
     }
 
     @Override
     public void check() {
-        ledger.check(context.log(), context.violations());
+        ledger.check(context.changeLog(), context.violations());
     }
 }

@@ -23,7 +23,7 @@ final class ListTraffic implements Traffic {
         int choice = random.nextInt(100);
         String key = ManyKeys.key(random.nextInt(ManyKeys.COUNT));
         if (choice < LISTS_BELOW) {
-            return caller.list(ManyKeys.ROOT).isPresent();
+            return caller.list(ManyKeys.PREFIX).isPresent();
         }
         return choice < DELETIONS_BELOW
                 ? caller.delete(key)

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The traffic {@code locks} of a torture round. Clients take turns with locks, using the Java
- * client's {@link Mutex}. Two clients must never hold the same lock while both have a session that
- * is alive as far as they know. A step returns whether its calls were answered.
+ * client's {@link Mutex}. Two clients must never hold the same lock while both believe that their
+ * sessions are alive. A step returns whether its calls were answered.
  *
  * <p>The calls of the mutex are not in the recorded history, so the names of the locks have a
  * prefix that the checks of the history leave out.
@@ -30,14 +30,14 @@ final class LockTraffic implements Traffic {
      * How long to wait before two holders count as a violation. A client notices the end of its
      * session by a timer, which may be late.
      */
-    private static final long NOTICE_MILLIS = 1_500;
+    private static final long GRACE_MILLIS = 1_500;
 
     private final TrafficContext context;
     private final Map<Integer, Session> sessions = new ConcurrentHashMap<>();
     private final Map<String, Holder> holders = new ConcurrentHashMap<>();
 
     /** Who holds a lock, until it starts to release it. */
-    private record Holder(RecordingClient caller, Mutex.Held held, long since) {}
+    private record Holder(RecordingClient caller, Mutex.Held held, long sinceNanos) {}
 
     LockTraffic(TrafficContext context) {
         this.context = context;
@@ -47,7 +47,8 @@ final class LockTraffic implements Traffic {
     public boolean step(RecordingClient caller) throws InterruptedException {
         try {
             Session session = session(caller);
-            String name = StoreCheck.UNRECORDED + "lock-" + caller.random().nextInt(LOCKS) + "/";
+            String name =
+                    StoreCheck.UNRECORDED_PREFIX + "lock-" + caller.random().nextInt(LOCKS) + "/";
             Optional<Mutex.Held> held = session.mutex(Bytes.of(name)).tryLock(LOCK_TIMEOUT);
             if (held.isPresent()) {
                 hold(caller, name, held.get());
@@ -80,22 +81,22 @@ final class LockTraffic implements Traffic {
         Holder mine = new Holder(caller, held, caller.now());
         @Nullable Holder other = holders.put(name, mine);
         if (other != null && other.held.isHeld()) {
-            Thread.sleep(NOTICE_MILLIS);
+            Thread.sleep(GRACE_MILLIS);
             if (other.held.isHeld() && held.isHeld()) {
-                context.broken(
+                context.reportViolation(
                         "a lock has one holder",
                         String.format(
                                 Locale.ROOT,
                                 "clients %d (since %.3f s) and %d (since %.3f s) have %s",
                                 other.caller.number(),
-                                other.since / 1e9,
+                                other.sinceNanos / 1e9,
                                 caller.number(),
-                                mine.since / 1e9,
+                                mine.sinceNanos / 1e9,
                                 name));
             }
         }
         // Do some work under the lock.
-        String key = "guarded/" + name.substring(StoreCheck.UNRECORDED.length());
+        String key = "guarded/" + name.substring(StoreCheck.UNRECORDED_PREFIX.length());
         var _ = caller.get(key).map(_ -> caller.put(key, RecordingClient.NO_LEASE));
         holders.remove(name, mine);
         held.close();

@@ -11,9 +11,9 @@ import java.util.Collections;
 import java.util.random.RandomGenerator;
 
 /**
- * The traffic {@code long-keys} of a torture round. Keys of up to 500 KB that differ only in their
- * last byte come and go between many small writes. One client keeps a slow read open, during which
- * a member cannot free old versions of its index.
+ * The workload {@code long-keys} of a torture test. Between many small writes, it creates and
+ * deletes long keys. These have up to 500 KB, and differ only in their last byte. One client runs
+ * slow reads, during which a member cannot free old versions of its index.
  */
 final class LongKeyTraffic implements Traffic {
     /** The lengths of the long keys, apart from a few bytes. */
@@ -26,24 +26,24 @@ final class LongKeyTraffic implements Traffic {
             Txn.of(
                     Collections.nCopies(
                                     100,
-                                    Range.prefix(Bytes.of(ManyKeys.ROOT))
+                                    Range.prefix(Bytes.of(ManyKeys.PREFIX))
                                             .sortBy(SortTarget.VALUE, SortOrder.DESCENDING)
                                             .limit(1))
                             .toArray(Range[]::new));
 
-    // A step draws a number below 100, and reads, writes or deletes a long key according to the
-    // first bound that is above that number. From the last bound on, it writes a small key.
+    // A step draws a number below 100. These cumulative percentages choose what it does with a long
+    // key. The remaining steps write a small key.
     private static final int READS_BELOW = 5;
     private static final int WRITES_BELOW = 9;
     private static final int DELETIONS_BELOW = 10;
 
-    private final ManyKeys small = new ManyKeys();
+    private final ManyKeys smallKeys = new ManyKeys();
     private final WriteBudget budget = new WriteBudget();
 
     @Override
     public boolean step(RecordingClient caller) {
-        if (small.areMissing()) {
-            return small.createSome(caller);
+        if (smallKeys.areMissing()) {
+            return smallKeys.createSome(caller);
         }
         if (caller.number() == 1) {
             return readSlowly(caller);
@@ -55,11 +55,10 @@ final class LongKeyTraffic implements Traffic {
         if (choice < READS_BELOW) {
             return caller.get(key).isPresent();
         }
-        // The budget limits the bytes of large writes. Keys of all lengths take the same amount
-        // from it, or the short keys would leave nothing
-        // for the longest.
+        // The budget limits the bytes of large writes. Every long key takes the same amount from
+        // it. Otherwise the shorter ones would leave nothing for the longest.
         if (choice < DELETIONS_BELOW
-                && budget.take(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
+                && budget.tryTake(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
             return choice < WRITES_BELOW
                     ? caller.put(key, RecordingClient.NO_LEASE)
                     : caller.delete(key);

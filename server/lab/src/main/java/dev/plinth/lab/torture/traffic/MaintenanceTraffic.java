@@ -17,7 +17,7 @@ public final class MaintenanceTraffic implements AutoCloseable {
     private static final int PAUSE_MILLIS_MIN = 200;
     private static final int PAUSE_MILLIS_MAX = 4_000;
     private static final int DEFRAGMENT_ONE_IN = 6;
-    private static final Duration DEFRAGMENT_LIMIT = Duration.ofSeconds(20);
+    private static final Duration DEFRAGMENT_TIMEOUT = Duration.ofSeconds(20);
 
     private final List<StoreAccess> members;
     private final ChangeLog log;
@@ -48,7 +48,7 @@ public final class MaintenanceTraffic implements AutoCloseable {
                 PlinthClient client = members.get(random.nextInt(members.size())).client();
                 try {
                     if (defragments && random.nextInt(DEFRAGMENT_ONE_IN) == 0) {
-                        client.with(CallOptions.DEFAULT.withDeadline(DEFRAGMENT_LIMIT))
+                        client.with(CallOptions.DEFAULT.withDeadline(DEFRAGMENT_TIMEOUT))
                                 .maintenance()
                                 .defragment();
                     } else {
@@ -64,7 +64,7 @@ public final class MaintenanceTraffic implements AutoCloseable {
     }
 
     private void compact(PlinthClient client) {
-        long last = log.last();
+        long last = log.lastRevision();
         if (last > lastCompactRevision + 1) {
             long revision = random.nextLong(lastCompactRevision + 1, last + 1);
             // Record the revision before the call, because the call may succeed and its response be

@@ -5,18 +5,18 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 /**
- * Thousands of keys, for the kinds of torture traffic whose calls should take long. The clients
- * create them together. Thread-safe.
+ * A set of thousands of keys, with which the torture test makes calls take long. Its clients share
+ * the work of creating them. Thread-safe.
  */
 final class ManyKeys {
-    static final String ROOT = "list/";
+    static final String PREFIX = "list/";
     static final int COUNT = 8_000;
     private static final int BATCH = 100;
 
     private final AtomicInteger created = new AtomicInteger();
 
     static String key(int number) {
-        return ROOT + String.format(Locale.ROOT, "%05d", number);
+        return PREFIX + String.format(Locale.ROOT, "%05d", number);
     }
 
     /** Whether keys remain to be created. */

@@ -30,26 +30,26 @@ import java.util.random.RandomGenerator;
 
 /**
  * A client in a torture round that records its calls, so that they can be checked afterwards. It
- * makes one call at a time, and records an {@link Operation} with what it saw and what the call
- * should change. If it has several members, it turns to another one after each call. Not
- * thread-safe.
+ * makes one call at a time. For each, it records an {@link Operation} with what the call has read
+ * and what it should change. If the client can reach several members, it switches to another one
+ * after each call. Not thread-safe.
  */
 public final class RecordingClient {
     /** The lease ID of keys that stay until they are deleted. */
     static final long NO_LEASE = 0;
 
     /**
-     * The distance between the write numbers of two clients. Each write has a number of its own,
-     * which its value contains.
+     * Each write has a unique number, which is part of the written value. The numbers of client n
+     * start at {@code n * NUMBERS_PER_CLIENT}.
      */
-    private static final long CLIENT_STEP = 1_000_000_000_000L;
+    private static final long NUMBERS_PER_CLIENT = 1_000_000_000_000L;
 
     private final int number;
     private final EndpointPicker picker;
     private final RandomGenerator random;
     private final LongSupplier clock;
     private final List<Operation> history = new ArrayList<>();
-    private long lastValue;
+    private long lastWriteNumber;
 
     /**
      * Creates a client.
@@ -63,7 +63,7 @@ public final class RecordingClient {
         this.picker = picker;
         this.random = random;
         this.clock = clock;
-        this.lastValue = number * CLIENT_STEP;
+        this.lastWriteNumber = number * NUMBERS_PER_CLIENT;
     }
 
     int number() {
@@ -83,7 +83,7 @@ public final class RecordingClient {
         return picker.current();
     }
 
-    EndpointPicker.Endpoint otherThan(String member) {
+    EndpointPicker.Endpoint endpointOtherThan(String member) {
         return picker.otherThan(member, now(), random);
     }
 
@@ -92,14 +92,14 @@ public final class RecordingClient {
     }
 
     /** Turns to another member. Recorded calls do that by themselves. */
-    void moveOn() {
-        moveTo(otherThan(member()));
+    void switchMember() {
+        moveTo(endpointOtherThan(member()));
     }
 
     /** Turns away from a member that has failed a call. Recorded calls do that by themselves. */
-    void failed() {
-        picker.failed(now());
-        moveOn();
+    void avoidCurrentMember() {
+        picker.recordFailure(now());
+        switchMember();
     }
 
     public RandomGenerator random() {
@@ -119,8 +119,8 @@ public final class RecordingClient {
     }
 
     /** Whether the item is the result of this client's last write. */
-    boolean hasWritten(KeyVersion item) {
-        return item.value() == lastValue;
+    boolean isOwnLastWrite(KeyVersion item) {
+        return item.value() == lastWriteNumber;
     }
 
     /** Reads a key; empty if no response came. */
@@ -143,11 +143,11 @@ public final class RecordingClient {
                 /* observations= */ List.of(),
                 /* changes= */ List.of(),
                 () -> client().kv().range(range),
-                (result, begin) -> {
+                (result, startNanos) -> {
                     KeyVersion item = itemOrAbsent(key, result);
                     recordSuccess(
                             what,
-                            begin,
+                            startNanos,
                             result.header().revision(),
                             mayBeStale,
                             observationOf(item),
@@ -174,13 +174,13 @@ public final class RecordingClient {
                 /* observations= */ List.of(),
                 /* changes= */ List.of(),
                 () -> client().kv().range(Range.prefix(Bytes.of(prefix))),
-                (result, begin) -> {
+                (result, startNanos) -> {
                     List<KeyVersion> items = result.items().stream().map(KeyVersion::of).toList();
                     Observation observation =
                             new Observation.Keys(prefix, items.size(), Observation.digest(items));
                     recordSuccess(
                             what,
-                            begin,
+                            startNanos,
                             result.header().revision(),
                             /* mayBeStale= */ false,
                             List.of(observation),
@@ -191,7 +191,7 @@ public final class RecordingClient {
 
     /** Writes a key; returns false if no response came. */
     boolean put(String key, long lease) {
-        long value = ++lastValue;
+        long value = ++lastWriteNumber;
         List<Change> changes = List.of(new Change(key, value, lease));
         String what = "put " + key + " = #" + value;
         return write(
@@ -209,8 +209,8 @@ public final class RecordingClient {
      * Writes a key in a transaction whose conditions always hold; returns false if no response
      * came. {@code neverRun} is the operation of the other branch.
      */
-    boolean putIf(String key, List<Cmp> conditions, Op neverRun) {
-        long value = ++lastValue;
+    boolean putWithTrueConditions(String key, List<Cmp> conditions, Op neverRun) {
+        long value = ++lastWriteNumber;
         Txn txn =
                 new Txn(
                         conditions,
@@ -228,7 +228,7 @@ public final class RecordingClient {
         List<Change> changes = new ArrayList<>();
         List<Put> puts = new ArrayList<>();
         for (String key : keys) {
-            long value = ++lastValue;
+            long value = ++lastWriteNumber;
             changes.add(new Change(key, value, /* lease= */ 0));
             puts.add(Put.of(LongKeys.key(key), NumberedValues.of(value)));
         }
@@ -249,10 +249,10 @@ public final class RecordingClient {
                         /* observations= */ List.of(),
                         changes,
                         call,
-                        (result, begin) -> {
+                        (result, startNanos) -> {
                             recordSuccess(
                                     what,
-                                    begin,
+                                    startNanos,
                                     revision.applyAsLong(result),
                                     /* mayBeStale= */ false,
                                     /* observations= */ List.of(),
@@ -271,11 +271,11 @@ public final class RecordingClient {
                         /* observations= */ List.of(),
                         changes,
                         () -> client().kv().delete(LongKeys.key(key)),
-                        (result, begin) -> {
+                        (result, startNanos) -> {
                             boolean existed = result.deleted() > 0;
                             recordSuccess(
                                     what,
-                                    begin,
+                                    startNanos,
                                     result.header().revision(),
                                     /* mayBeStale= */ false,
                                     existed ? List.of() : observationOf(KeyVersion.absent(key)),
@@ -290,8 +290,8 @@ public final class RecordingClient {
      *
      * @return the key as it is now; empty if no response came
      */
-    Optional<KeyVersion> replace(KeyVersion seen, long lease) {
-        long value = ++lastValue;
+    Optional<KeyVersion> compareAndSwap(KeyVersion seen, long lease) {
+        long value = ++lastWriteNumber;
         return sendConditional(
                 seen,
                 new Change(seen.key(), value, lease),
@@ -300,9 +300,9 @@ public final class RecordingClient {
 
     /**
      * Deletes a key if it has not changed since it was seen, and reads it otherwise. Returns the
-     * same as {@link #replace}.
+     * same as {@link #compareAndSwap}.
      */
-    Optional<KeyVersion> remove(KeyVersion seen) {
+    Optional<KeyVersion> compareAndDelete(KeyVersion seen) {
         return sendConditional(
                 seen,
                 new Change(seen.key(), /* value= */ 0, /* lease= */ 0),
@@ -311,7 +311,7 @@ public final class RecordingClient {
 
     private Optional<KeyVersion> sendConditional(KeyVersion seen, Change change, Op op) {
         String key = seen.key();
-        Bytes name = LongKeys.key(key);
+        Bytes keyBytes = LongKeys.key(key);
         String what =
                 String.format(
                         Locale.ROOT,
@@ -320,38 +320,38 @@ public final class RecordingClient {
                         seen.modRevision(),
                         change.isDeletion() ? "delete it" : "put #" + change.value());
         Txn txn =
-                Txn.when(Cmp.modRevision(name).is(seen.modRevision()))
+                Txn.when(Cmp.modRevision(keyBytes).is(seen.modRevision()))
                         .then(op)
-                        .orElse(Range.key(name));
+                        .orElse(Range.key(keyBytes));
         return call(
                 what,
                 observationOf(seen),
                 List.of(change),
                 () -> client().kv().txn(txn),
-                (result, begin) -> recordConditional(seen, change, what, begin, result));
+                (result, startNanos) -> recordConditional(seen, change, what, startNanos, result));
     }
 
     private KeyVersion recordConditional(
-            KeyVersion seen, Change change, String what, long begin, TxnResult result) {
+            KeyVersion seen, Change change, String what, long startNanos, TxnResult result) {
         long revision = result.header().revision();
         if (result.succeeded()) {
             // Deleting a key that does not exist changes nothing.
             boolean isChange = seen.exists() || !change.isDeletion();
             recordSuccess(
                     what,
-                    begin,
+                    startNanos,
                     revision,
                     /* mayBeStale= */ false,
                     observationOf(seen),
                     isChange ? List.of(change) : List.of());
             return change.isDeletion()
                     ? KeyVersion.absent(seen.key())
-                    : seen.written(change.value(), revision, change.lease());
+                    : seen.afterPut(change.value(), revision, change.lease());
         }
         KeyVersion current = itemOrAbsent(seen.key(), result.range(0));
         recordSuccess(
                 what,
-                begin,
+                startNanos,
                 revision,
                 /* mayBeStale= */ false,
                 List.of(
@@ -363,12 +363,12 @@ public final class RecordingClient {
 
     @FunctionalInterface
     private interface ResponseHandler<T, R> {
-        R handle(T response, long begin);
+        R handle(T response, long startNanos);
     }
 
     /**
-     * Sends a call, and turns to another member. It records a failure itself and returns an empty
-     * result. {@code onResponse} must record a success.
+     * Sends a call, and then switches to another member. If the call fails, records the failure and
+     * returns an empty result. Otherwise calls {@code onResponse}, which must record the success.
      *
      * @param observations what must have been true if the call took effect without a response
      * @param changes what the call changed in that case
@@ -379,23 +379,23 @@ public final class RecordingClient {
             List<Change> changes,
             Supplier<T> call,
             ResponseHandler<T, R> onResponse) {
-        long begin = now();
+        long startNanos = now();
         T response;
         try {
             response = call.get();
         } catch (EtcdException e) {
-            recordFailure(what, begin, observations, changes, e);
-            failed();
+            recordFailure(what, startNanos, observations, changes, e);
+            avoidCurrentMember();
             return Optional.empty();
         }
-        R result = onResponse.handle(response, begin);
-        moveOn();
+        R result = onResponse.handle(response, startNanos);
+        switchMember();
         return Optional.of(result);
     }
 
     private void recordSuccess(
             String what,
-            long begin,
+            long startNanos,
             long revision,
             boolean mayBeStale,
             List<Observation> observations,
@@ -405,7 +405,7 @@ public final class RecordingClient {
                         number,
                         member(),
                         what,
-                        begin,
+                        startNanos,
                         now(),
                         Outcome.DONE,
                         revision,
@@ -417,7 +417,7 @@ public final class RecordingClient {
 
     private void recordFailure(
             String what,
-            long begin,
+            long startNanos,
             List<Observation> observations,
             List<Change> changes,
             EtcdException failure) {
@@ -431,7 +431,7 @@ public final class RecordingClient {
                         number,
                         member(),
                         what,
-                        begin,
+                        startNanos,
                         now(),
                         mayTakeEffect ? Outcome.UNKNOWN : Outcome.REFUSED,
                         /* revision= */ 0,

@@ -18,7 +18,7 @@ final class SlowApplyTraffic implements Traffic {
     private static final List<Cmp> ALWAYS_TRUE =
             Collections.nCopies(
                     4,
-                    Cmp.version(KeyRange.prefix(Bytes.of(ManyKeys.ROOT)))
+                    Cmp.version(KeyRange.prefix(Bytes.of(ManyKeys.PREFIX)))
                             .isLessThan(Long.MAX_VALUE));
 
     /** The large value for the branch that is not taken. */
@@ -30,21 +30,21 @@ final class SlowApplyTraffic implements Traffic {
      */
     private static final int WRITE_PERCENT = 85;
 
-    private final ManyKeys compared = new ManyKeys();
+    private final ManyKeys comparedKeys = new ManyKeys();
     private final WriteBudget budget = new WriteBudget();
     private volatile boolean onlyReads;
 
     @Override
     public boolean step(RecordingClient caller) {
-        if (compared.areMissing()) {
-            return compared.createSome(caller);
+        if (comparedKeys.areMissing()) {
+            return comparedKeys.createSome(caller);
         }
         String key = "slow/" + caller.random().nextInt(KEYS);
         if (onlyReads || caller.random().nextInt(100) >= WRITE_PERCENT) {
             return caller.get(key).isPresent();
         }
-        Bytes ballast = budget.take(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;
-        return caller.putIf(key, ALWAYS_TRUE, Put.of(Bytes.of(key), ballast));
+        Bytes ballast = budget.tryTake(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;
+        return caller.putWithTrueConditions(key, ALWAYS_TRUE, Put.of(Bytes.of(key), ballast));
     }
 
     /**

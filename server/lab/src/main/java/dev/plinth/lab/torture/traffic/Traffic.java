@@ -13,8 +13,8 @@ public interface Traffic extends AutoCloseable {
     boolean step(RecordingClient caller) throws InterruptedException;
 
     /**
-     * Tells the traffic that the round's time is up, although its clients go on until the last
-     * member has come back. A traffic that overloads the members overrides this to stop doing so.
+     * Tells a traffic that overloads the members to stop doing so. It is called when the round's
+     * time is up. The clients still go on until the last member has recovered.
      */
     default void endOverload() {}
 

@@ -15,18 +15,20 @@ import java.util.function.LongSupplier;
  * its recorded changes, the faults so far, and where to report violations.
  *
  * @param clock nanoseconds since the start of the round
- * @param callers creates a client whose calls are checked together with all others
+ * @param clientFactory creates a client whose calls are checked together with all others
  */
 public record TrafficContext(
         List<StoreAccess> members,
         MemberLimits limits,
-        ChangeLog log,
+        ChangeLog changeLog,
         Violations violations,
-        FaultLog disturbances,
+        FaultLog faultLog,
         LongSupplier clock,
-        BiFunction<StoreAccess, PlinthClient, RecordingClient> callers) {
-    /** Reports a violation that was noticed just now. */
-    public void broken(String promise, String text) {
+        BiFunction<StoreAccess, PlinthClient, RecordingClient> clientFactory) {
+    /**
+     * Reports a violation that was noticed just now. {@code promise} names the broken guarantee.
+     */
+    public void reportViolation(String promise, String text) {
         violations.addAt(clock.getAsLong(), promise, text);
     }
 }

@@ -22,12 +22,12 @@ public enum TrafficKind {
     /** Keys of up to 500 KB, small writes and a slow read. */
     LONG_KEYS;
 
-    public String word() {
+    public String cliName() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     /** Creates the traffic of this kind for one store. */
-    public Traffic traffic(TrafficContext context) {
+    public Traffic newTraffic(TrafficContext context) {
         return switch (this) {
             case COUNTERS -> new CounterTraffic();
             case KUBERNETES -> new KubernetesTraffic(context);

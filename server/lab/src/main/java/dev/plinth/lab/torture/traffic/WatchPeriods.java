@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * list and ends with the next list. Thread-safe.
  */
 final class WatchPeriods {
-    private record Period(long revision, List<KeyVersion> reported) {}
+    private record Period(long listRevision, List<KeyVersion> reported) {}
 
     private final List<Period> periods = new ArrayList<>();
 
@@ -24,7 +24,7 @@ final class WatchPeriods {
     }
 
     /** Records changes that the current watch has reported. */
-    synchronized void reported(List<KeyVersion> items) {
+    synchronized void recordChanges(List<KeyVersion> items) {
         periods.getLast().reported.addAll(items);
         notifyAll();
     }
@@ -33,33 +33,34 @@ final class WatchPeriods {
      * Compares what was reported with what happened. Waits for the current watch to report
      * everything; if that watch ends meanwhile, it waits for the next one instead.
      *
-     * @param changes returns all changes after a revision
-     * @param limitNanos how long a watch may take to report everything
+     * @param changesAfter returns all changes after a revision
+     * @param timeoutNanos how long a watch may take to report everything
      * @return the first difference; null if there is none
      */
-    synchronized @Nullable String difference(
-            LongFunction<List<KeyVersion>> changes, long limitNanos) throws InterruptedException {
+    synchronized @Nullable String awaitAndCompare(
+            LongFunction<List<KeyVersion>> changesAfter, long timeoutNanos)
+            throws InterruptedException {
         for (int number = 0; number < periods.size(); number++) {
             Period period = periods.get(number);
-            List<KeyVersion> all = changes.apply(period.revision);
-            long deadline = System.nanoTime() + limitNanos;
-            long left = limitNanos;
-            while (isCurrent(number) && period.reported.size() < all.size() && left > 0) {
+            List<KeyVersion> expected = changesAfter.apply(period.listRevision);
+            long deadline = System.nanoTime() + timeoutNanos;
+            long left = timeoutNanos;
+            while (isCurrent(number) && period.reported.size() < expected.size() && left > 0) {
                 TimeUnit.NANOSECONDS.timedWait(this, left);
                 left = deadline - System.nanoTime();
             }
             // A watch that has ended may lack the last changes, but must not report others.
             int count = period.reported.size();
             for (int i = 0; i < count; i++) {
-                if (i >= all.size() || !period.reported.get(i).equals(all.get(i))) {
+                if (i >= expected.size() || !period.reported.get(i).equals(expected.get(i))) {
                     return "reported %s instead of %s"
                             .formatted(
                                     period.reported.get(i),
-                                    i < all.size() ? all.get(i) : "nothing");
+                                    i < expected.size() ? expected.get(i) : "nothing");
                 }
             }
-            if (isCurrent(number) && count < all.size()) {
-                return "did not report " + all.get(count);
+            if (isCurrent(number) && count < expected.size()) {
+                return "did not report " + expected.get(count);
             }
         }
         return null;

@@ -8,7 +8,7 @@ final class WriteBudget {
     private static final double BYTES_PER_SECOND = 2 << 20;
     private static final long BYTES_MAX = 80 << 20;
 
-    private long spent;
+    private long spentBytes;
 
     /**
      * Takes some bytes from the budget, and returns whether they were available. The budget grows
@@ -16,11 +16,11 @@ final class WriteBudget {
      *
      * @param now nanoseconds since the start of the round
      */
-    synchronized boolean take(int bytes, long now) {
-        if (spent + bytes > Math.min(BYTES_MAX, BYTES_PER_SECOND * now / 1e9)) {
+    synchronized boolean tryTake(int bytes, long now) {
+        if (spentBytes + bytes > Math.min(BYTES_MAX, BYTES_PER_SECOND * now / 1e9)) {
             return false;
         }
-        spent += bytes;
+        spentBytes += bytes;
         return true;
     }
 }

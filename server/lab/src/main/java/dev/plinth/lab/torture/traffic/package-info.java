@@ -1,4 +1,7 @@
-/** What the clients of a round do, and the checks that only one kind of traffic can make. */
+/**
+ * The kinds of traffic (workloads) that clients send in a round of {@code plinth torture}, and the
+ * checks that are specific to each kind.
+ */
 @NullMarked
 package dev.plinth.lab.torture.traffic;
 

@@ -30,27 +30,27 @@ class AvailabilityTest {
     @Test
     void aCallAtTheVictimCountsUnlessTheFaultFallsBeforeItsDeadline() {
         Connectivity killed = three(fault(Kind.KILL, "m1", 10, 20));
-        assertThat(killed.counts(read("m1", 5))).isTrue();
-        assertThat(killed.counts(read("m1", 6))).isFalse();
-        assertThat(killed.counts(read("m1", 19))).isFalse();
-        assertThat(killed.counts(read("m1", 20))).isTrue();
-        assertThat(killed.counts(read("m2", 15))).isTrue();
+        assertThat(killed.shouldBeServed(read("m1", 5))).isTrue();
+        assertThat(killed.shouldBeServed(read("m1", 6))).isFalse();
+        assertThat(killed.shouldBeServed(read("m1", 19))).isFalse();
+        assertThat(killed.shouldBeServed(read("m1", 20))).isTrue();
+        assertThat(killed.shouldBeServed(read("m2", 15))).isTrue();
     }
 
     @Test
     void noCallCountsWithoutAMajority() {
         Connectivity both =
                 three(fault(Kind.HUNG_DISK, "m1", 10, 30), fault(Kind.PARTITION, "m2", 20, 22));
-        assertThat(both.counts(read("m3", 15))).isTrue();
-        assertThat(both.counts(read("m3", 16))).isFalse();
-        assertThat(both.counts(read("m3", 21))).isFalse();
-        assertThat(both.counts(read("m3", 22))).isTrue();
+        assertThat(both.shouldBeServed(read("m3", 15))).isTrue();
+        assertThat(both.shouldBeServed(read("m3", 16))).isFalse();
+        assertThat(both.shouldBeServed(read("m3", 21))).isFalse();
+        assertThat(both.shouldBeServed(read("m3", 22))).isTrue();
     }
 
     @Test
     void faultsThatFollowEachOtherLeaveAMajority() {
         Connectivity inTurn = three(fault(Kind.KILL, "m1", 10, 12), fault(Kind.KILL, "m2", 12, 14));
-        assertThat(inTurn.counts(read("m3", 10))).isTrue();
+        assertThat(inTurn.shouldBeServed(read("m3", 10))).isTrue();
     }
 
     @Test
@@ -61,12 +61,12 @@ class AvailabilityTest {
                         fault(Kind.SLOW_LINK, "m2", 0, 30),
                         fault(Kind.SLOW_NETWORK, "m3", 0, 30),
                         fault(Kind.KILL, "m4", 0, 30));
-        assertThat(slow.counts(read("m2", 10))).isTrue();
+        assertThat(slow.shouldBeServed(read("m2", 10))).isTrue();
     }
 
     @Test
     void noCallCountsDuringAFlood() {
-        assertThat(three(fault(Kind.FLOOD, "m1", 0, 30)).counts(read("m2", 10))).isFalse();
+        assertThat(three(fault(Kind.FLOOD, "m1", 0, 30)).shouldBeServed(read("m2", 10))).isFalse();
     }
 
     @Test

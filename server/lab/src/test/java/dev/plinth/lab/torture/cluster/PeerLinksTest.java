@@ -14,12 +14,12 @@ class PeerLinksTest {
     private final PeerLinks network = new PeerLinks();
 
     PeerLinksTest() {
-        network.named("a1", "m1");
+        network.registerName("a1", "m1");
     }
 
     @Test
     void aSlowMemberSlowsOnlyItsOwnLinksInBothDirections() {
-        network.slowDown(Set.of("m2"), FAR);
+        network.addSlowdown(Set.of("m2"), FAR);
         assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(2 * SECOND);
         assertThat(network.delayNanos("a1", "m2", true)).isEqualTo(2 * SECOND);
         assertThat(network.delayNanos("a1", "m3", false)).isZero();
@@ -28,22 +28,24 @@ class PeerLinksTest {
 
     @Test
     void bytesQueueBehindEarlierOnesOfTheSameDirection() {
-        network.slowDown(Set.of("m2"), NARROW);
-        assertThat(network.reserve("a1", "m2", false, 3_000, 0)).isEqualTo(3 * SECOND);
-        assertThat(network.reserve("a1", "m2", false, 1_000, SECOND)).isEqualTo(3 * SECOND);
-        assertThat(network.reserve("a1", "m2", true, 1_000, SECOND)).isEqualTo(SECOND);
-        assertThat(network.reserve("a1", "m2", false, 1_000, 60 * SECOND)).isEqualTo(SECOND);
+        network.addSlowdown(Set.of("m2"), NARROW);
+        assertThat(network.reserveBandwidth("a1", "m2", false, 3_000, 0)).isEqualTo(3 * SECOND);
+        assertThat(network.reserveBandwidth("a1", "m2", false, 1_000, SECOND))
+                .isEqualTo(3 * SECOND);
+        assertThat(network.reserveBandwidth("a1", "m2", true, 1_000, SECOND)).isEqualTo(SECOND);
+        assertThat(network.reserveBandwidth("a1", "m2", false, 1_000, 60 * SECOND))
+                .isEqualTo(SECOND);
     }
 
     @Test
     void overlappingFaultsEndOneByOne() {
-        network.slowDown(Set.of("m2"), FAR);
-        network.slowDown(Set.of("m1", "m2", "m3"), NARROW);
+        network.addSlowdown(Set.of("m2"), FAR);
+        network.addSlowdown(Set.of("m1", "m2", "m3"), NARROW);
         assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(2 * SECOND);
-        assertThat(network.reserve("a1", "m2", false, 1_000, 0)).isEqualTo(SECOND);
-        network.speedUp(Set.of("m2"), FAR);
+        assertThat(network.reserveBandwidth("a1", "m2", false, 1_000, 0)).isEqualTo(SECOND);
+        network.removeSlowdown(Set.of("m2"), FAR);
         assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(SECOND);
-        network.speedUp(Set.of("m1", "m2", "m3"), NARROW);
+        network.removeSlowdown(Set.of("m1", "m2", "m3"), NARROW);
         assertThat(network.isLimited("a1", "m2", false)).isFalse();
     }
 }

@@ -30,7 +30,7 @@ class PeerProxyTest {
     private final PeerProxy proxy = new PeerProxy(network, "m2", port, member.getLocalPort(), null);
 
     PeerProxyTest() throws IOException {
-        network.named("a1", "m1");
+        network.registerName("a1", "m1");
     }
 
     @AfterEach
@@ -139,7 +139,7 @@ class PeerProxyTest {
 
     @Test
     void aLimitedLinkDeliversAllBytesInOrder() throws IOException {
-        network.slowDown(Set.of("m1"), new Slowdown(Duration.ZERO, 1 << 20));
+        network.addSlowdown(Set.of("m1"), new Slowdown(Duration.ZERO, 1 << 20));
         String text = "0123456789".repeat(2_000);
         try (Socket peer = peer();
                 Socket taken = member.accept()) {
@@ -154,7 +154,7 @@ class PeerProxyTest {
         try (Socket peer = peer();
                 Socket taken = member.accept()) {
             assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
-            network.slowDown(Set.of("m1"), new Slowdown(Duration.ZERO, 1));
+            network.addSlowdown(Set.of("m1"), new Slowdown(Duration.ZERO, 1));
             send(peer, "slow".repeat(100));
             taken.setSoTimeout(100);
             assertThatThrownBy(() -> taken.getInputStream().read())

@@ -70,8 +70,8 @@ class TortureMemberTest {
     @Test
     void isRestartedIfItExitsWhenTheDiskHasSpaceAgain() throws IOException {
         member.fillDisk();
-        member.emptyDisk();
-        member.startIfEnded();
+        member.freeDiskSpace();
+        member.recoverFromFullDisk();
         letProcessExit();
         // Only a second process can open the pipe now. Its disk has never been full.
         letProcessExit();
@@ -82,9 +82,9 @@ class TortureMemberTest {
     void isRestartedWhenTheDiskHasSpaceAgain() throws IOException, InterruptedException {
         member.fillDisk();
         letProcessExit();
-        member.emptyDisk();
-        member.startIfEnded();
-        assertThat(member.runs()).isTrue();
+        member.freeDiskSpace();
+        member.recoverFromFullDisk();
+        assertThat(member.isRunning()).isTrue();
         assertThat(member.stop(Duration.ofMinutes(1))).isTrue();
         assertThat(death).isNotDone();
     }

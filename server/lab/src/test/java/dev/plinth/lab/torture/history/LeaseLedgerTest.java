@@ -16,15 +16,15 @@ class LeaseLedgerTest {
 
     /** The lease is granted until second 3, and another member renews it until second 5. */
     LeaseLedgerTest() {
-        ledger.acknowledged(LEASE, "m1", 0, Duration.ofSeconds(3));
-        log.reported("m1", 2, List.of(KeyVersion.absent("k").written(1, 2, LEASE)), 0);
-        ledger.acknowledged(LEASE, "m2", 2 * SECOND, Duration.ofSeconds(3));
+        ledger.recordGrantOrRenewal(LEASE, "m1", 0, Duration.ofSeconds(3));
+        log.recordRevision("m1", 2, List.of(KeyVersion.absent("k").afterPut(1, 2, LEASE)), 0);
+        ledger.recordGrantOrRenewal(LEASE, "m2", 2 * SECOND, Duration.ofSeconds(3));
     }
 
     private List<Violation> afterDeletionAt(long second) {
-        log.reported("m1", 3, List.of(KeyVersion.deletion("k", 3)), second * SECOND);
+        log.recordRevision("m1", 3, List.of(KeyVersion.deletion("k", 3)), second * SECOND);
         ledger.check(log, violations);
-        return violations.first();
+        return violations.kept();
     }
 
     @Test
@@ -42,19 +42,19 @@ class LeaseLedgerTest {
 
     @Test
     void aMemberMustNotDenyALeaseThatShouldLive() {
-        ledger.seenGone(LEASE, 4 * SECOND);
+        ledger.recordGone(LEASE, 4 * SECOND);
         assertThat(afterDeletionAt(9)).hasSize(1);
     }
 
     @Test
     void aRevocationExcusesWhatComesAfterIt() {
-        ledger.revoking(LEASE, 3 * SECOND);
+        ledger.recordRevokeStart(LEASE, 3 * SECOND);
         assertThat(afterDeletionAt(4)).isEmpty();
     }
 
     @Test
     void aRevocationDoesNotExcuseWhatCameBefore() {
-        ledger.revoking(LEASE, 4 * SECOND);
+        ledger.recordRevokeStart(LEASE, 4 * SECOND);
         assertThat(afterDeletionAt(3)).hasSize(1);
     }
 }

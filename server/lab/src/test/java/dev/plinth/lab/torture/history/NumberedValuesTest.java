@@ -10,7 +10,7 @@ class NumberedValuesTest {
     void valueContainsItsNumber() {
         for (long number = 1; number < 2_000; number++) {
             long written = number * 1_000_000_007L;
-            assertThat(NumberedValues.number(NumberedValues.of(written))).isEqualTo(written);
+            assertThat(NumberedValues.numberOf(NumberedValues.of(written))).isEqualTo(written);
         }
     }
 
@@ -19,10 +19,12 @@ class NumberedValuesTest {
         byte[] value = NumberedValues.of(5_000_000_000_003L).toByteArray();
         assertThat(value.length).isGreaterThan(20);
         for (int length = 1; length < value.length; length++) {
-            assertThat(NumberedValues.number(Bytes.copyOf(java.util.Arrays.copyOf(value, length))))
+            assertThat(
+                            NumberedValues.numberOf(
+                                    Bytes.copyOf(java.util.Arrays.copyOf(value, length))))
                     .isEqualTo(NumberedValues.DAMAGED);
         }
         value[value.length - 1]++;
-        assertThat(NumberedValues.number(Bytes.copyOf(value))).isEqualTo(NumberedValues.DAMAGED);
+        assertThat(NumberedValues.numberOf(Bytes.copyOf(value))).isEqualTo(NumberedValues.DAMAGED);
     }
 }

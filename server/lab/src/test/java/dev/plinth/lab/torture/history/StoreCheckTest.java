@@ -62,21 +62,19 @@ class StoreCheckTest {
             item =
                     values[i] == 0
                             ? KeyVersion.deletion("k", revision)
-                            : item.written(values[i], revision, 0);
-            log.reported("m1", revision, List.of(item), 100 * revision);
+                            : item.afterPut(values[i], revision, 0);
+            log.recordRevision("m1", revision, List.of(item), 100 * revision);
             item = item.exists() ? item : ABSENT;
         }
     }
 
     private List<String> found() {
         new StoreCheck(log, history, violations).run();
-        return violations.first().stream()
-                .map(each -> each.promise() + ": " + each.text())
-                .toList();
+        return violations.kept().stream().map(each -> each.promise() + ": " + each.text()).toList();
     }
 
     private static KeyVersion first(long value) {
-        return ABSENT.written(value, 2, 0);
+        return ABSENT.afterPut(value, 2, 0);
     }
 
     @Test
@@ -86,7 +84,7 @@ class StoreCheckTest {
         write(20, 30, 7, 2);
         read(40, 50, first(7), 2);
         write(60, 70, 8, 3);
-        read(80, 90, first(7).written(8, 3, 0), 3);
+        read(80, 90, first(7).afterPut(8, 3, 0), 3);
         assertThat(found()).isEmpty();
     }
 
@@ -96,7 +94,7 @@ class StoreCheckTest {
         write(0, 100, 8, 3);
         write(10, 90, 7, 2);
         read(20, 80, ABSENT, 1);
-        read(20, 80, first(7).written(8, 3, 0), 3);
+        read(20, 80, first(7).afterPut(8, 3, 0), 3);
         read(30, 85, first(7), 2);
         assertThat(found()).isEmpty();
     }
@@ -194,9 +192,9 @@ class StoreCheckTest {
         write(150, 300, 8, 2);
         StoreCheck check = new StoreCheck(log, history, violations);
         check.run();
-        assertThat(violations.first()).isEmpty();
+        assertThat(violations.kept()).isEmpty();
         assertThat(check.lateWrites()).isOne();
-        assertThat(check.latestNanos()).isEqualTo(140);
+        assertThat(check.lateWriteNanosMax()).isEqualTo(140);
     }
 
     @Test
@@ -295,25 +293,25 @@ class StoreCheckTest {
     void digestDependsOnEveryField() {
         KeyVersion item = first(7);
         assertThat(Observation.digest(List.of(item)))
-                .isNotEqualTo(Observation.digest(List.of(item.written(7, 3, 0))))
-                .isNotEqualTo(Observation.digest(List.of(item.written(8, 2, 0))));
+                .isNotEqualTo(Observation.digest(List.of(item.afterPut(7, 3, 0))))
+                .isNotEqualTo(Observation.digest(List.of(item.afterPut(8, 2, 0))));
         assertThat(new Observation.Key(item).contradiction(new TreeMap<>())).isNotNull();
     }
 
     @Test
     void reportsAWatcherThatSkipsOrRepeatsARevision() {
-        log.reported("m1", 2, List.of(first(7)), 0);
-        log.reported("m2", 3, List.of(first(7).written(8, 3, 0)), 0);
-        assertThat(violations.first()).singleElement().asString().contains("with a gap");
-        log.reported("m1", 2, List.of(first(7)), 0);
-        assertThat(violations.first().getLast().text()).contains("again or out of order");
+        log.recordRevision("m1", 2, List.of(first(7)), 0);
+        log.recordRevision("m2", 3, List.of(first(7).afterPut(8, 3, 0)), 0);
+        assertThat(violations.kept()).singleElement().asString().contains("with a gap");
+        log.recordRevision("m1", 2, List.of(first(7)), 0);
+        assertThat(violations.kept().getLast().text()).contains("again or out of order");
     }
 
     @Test
     void reportsWatchersThatDisagree() {
-        log.reported("m1", 2, List.of(first(7)), 0);
-        log.reported("m2", 2, List.of(first(8)), 0);
-        assertThat(violations.first())
+        log.recordRevision("m1", 2, List.of(first(7)), 0);
+        log.recordRevision("m2", 2, List.of(first(8)), 0);
+        assertThat(violations.kept())
                 .singleElement()
                 .asString()
                 .contains("all watchers report the same changes");

@@ -20,44 +20,45 @@ import org.junit.jupiter.api.Test;
 class KeyspaceChecksTest {
     private static List<KeyVersion> values(long... numbers) {
         return LongStream.of(numbers)
-                .mapToObj(number -> new KeyVersion(Contents.key(number), number, 2, 2, 1, 0))
+                .mapToObj(
+                        number -> new KeyVersion(ExpectedContents.key(number), number, 2, 2, 1, 0))
                 .toList();
     }
 
-    private static Contents withFirstAcknowledgedAndSecondInDoubt() {
-        Contents contents = new Contents();
-        contents.sending(1);
-        contents.acknowledged(1, 2);
-        contents.sending(2);
+    private static ExpectedContents withFirstAcknowledgedAndSecondInDoubt() {
+        ExpectedContents contents = new ExpectedContents();
+        contents.recordSent(1);
+        contents.recordAcknowledged(1, 2);
+        contents.recordSent(2);
         return contents;
     }
 
     @Test
     void findsLostAndForeignValues() {
-        Contents contents = withFirstAcknowledgedAndSecondInDoubt();
-        assertThat(contents.contradiction(2, values())).contains("lost the writes [1]");
-        assertThat(contents.contradiction(3, values(1, 7))).contains("nobody wrote", "#7");
-        assertThat(contents.contradiction(1, values(1))).contains("at least 2");
+        ExpectedContents contents = withFirstAcknowledgedAndSecondInDoubt();
+        assertThat(contents.checkAndRecordRead(2, values())).contains("lost the writes [1]");
+        assertThat(contents.checkAndRecordRead(3, values(1, 7))).contains("nobody wrote", "#7");
+        assertThat(contents.checkAndRecordRead(1, values(1))).contains("at least 2");
     }
 
     @Test
     void aWriteInDoubtMayAppearLateButMustThenStay() {
-        Contents contents = withFirstAcknowledgedAndSecondInDoubt();
-        assertThat(contents.contradiction(2, values(1))).isNull();
-        assertThat(contents.contradiction(3, values(1, 2))).isNull();
-        assertThat(contents.contradiction(3, values(1))).contains("lost the writes [2]");
+        ExpectedContents contents = withFirstAcknowledgedAndSecondInDoubt();
+        assertThat(contents.checkAndRecordRead(2, values(1))).isNull();
+        assertThat(contents.checkAndRecordRead(3, values(1, 2))).isNull();
+        assertThat(contents.checkAndRecordRead(3, values(1))).contains("lost the writes [2]");
     }
 
     @Test
     void aRestoreDropsLaterWritesAndRaisesTheRevision() {
-        Contents live = withFirstAcknowledgedAndSecondInDoubt();
-        Contents snapshot = live.copy();
-        live.sending(3);
-        live.acknowledged(3, 9);
-        Contents restored = snapshot.replacing(live);
-        assertThat(restored.contradiction(10, values(1, 3))).contains("nobody wrote");
-        assertThat(restored.contradiction(9, values(1))).contains("at least 10");
-        assertThat(restored.contradiction(10, values(1))).isNull();
+        ExpectedContents live = withFirstAcknowledgedAndSecondInDoubt();
+        ExpectedContents snapshot = live.copy();
+        live.recordSent(3);
+        live.recordAcknowledged(3, 9);
+        ExpectedContents restored = snapshot.restoredOver(live);
+        assertThat(restored.checkAndRecordRead(10, values(1, 3))).contains("nobody wrote");
+        assertThat(restored.checkAndRecordRead(9, values(1))).contains("at least 10");
+        assertThat(restored.checkAndRecordRead(10, values(1))).isNull();
     }
 
     private static KeyspaceEntry entry(String id, State state) {
@@ -67,23 +68,23 @@ class KeyspaceChecksTest {
     @Test
     void findsChangesThatDoNotHold() {
         Expectations expected = new Expectations();
-        expected.activated(new Group(entry("a", State.ACTIVE), new Contents()));
-        assertThat(expected.contradiction(List.of())).contains("lacks");
+        expected.recordActivation(new Group(entry("a", State.ACTIVE), new ExpectedContents()));
+        assertThat(expected.findMismatch(List.of())).contains("lacks");
 
-        Group restored = new Group(entry("b", State.ACTIVE), new Contents());
+        Group restored = new Group(entry("b", State.ACTIVE), new ExpectedContents());
         KeyspaceEntry former = entry("a", State.DELETED);
-        expected.activated(restored);
-        assertThat(expected.contradiction(List.of(restored.entry()))).contains("a as deleted");
-        assertThat(expected.contradiction(List.of(former, restored.entry()))).isNull();
+        expected.recordActivation(restored);
+        assertThat(expected.findMismatch(List.of(restored.entry()))).contains("a as deleted");
+        assertThat(expected.findMismatch(List.of(former, restored.entry()))).isNull();
 
-        expected.deleted(restored, false);
-        assertThat(expected.contradiction(List.of(former, restored.entry())))
+        expected.recordDeletion(restored, false);
+        assertThat(expected.findMismatch(List.of(former, restored.entry())))
                 .contains("has the deleted");
-        assertThat(expected.contradiction(List.of(former))).isNull();
+        assertThat(expected.findMismatch(List.of(former))).isNull();
     }
 
     private static boolean isRefusal(String errors) {
-        return Tenant.isRefusal(SnapshotCommands.reason(errors));
+        return Tenant.isRefusal(SnapshotCommands.extractError(errors));
     }
 
     @Test
@@ -125,11 +126,11 @@ class KeyspaceChecksTest {
         List<String> own = List.of("/m1/keyspaces/shop.a/member/snap/db");
         List<String> many = Collections.nCopies(10_000, "x");
         MemberResources before = new MemberResources(List.of("main"), own, own);
-        assertThat(before.leakSince(before, List.of("a"), 3)).isNull();
-        assertThat(before.leakSince(before, List.of("b"), 3)).contains("shop.a");
-        assertThat(new MemberResources(many, own, own).leakSince(before, List.of("a"), 3))
+        assertThat(before.findLeakSince(before, List.of("a"), 3)).isNull();
+        assertThat(before.findLeakSince(before, List.of("b"), 3)).contains("shop.a");
+        assertThat(new MemberResources(many, own, own).findLeakSince(before, List.of("a"), 3))
                 .contains("1 threads");
-        assertThat(new MemberResources(own, many, own).leakSince(before, List.of("a"), 3))
+        assertThat(new MemberResources(own, many, own).findLeakSince(before, List.of("a"), 3))
                 .contains("1 descriptors");
     }
 }

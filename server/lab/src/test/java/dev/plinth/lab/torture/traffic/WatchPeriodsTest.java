@@ -28,26 +28,26 @@ class WatchPeriodsTest {
     @Test
     void acceptsAWatchThatReportsEverything() throws InterruptedException {
         periods.begin(2);
-        periods.reported(List.of(written(3)));
+        periods.recordChanges(List.of(written(3)));
         periods.begin(3);
-        periods.reported(List.of(written(4)));
-        assertThat(periods.difference(WatchPeriodsTest::changesSince, LONG)).isNull();
+        periods.recordChanges(List.of(written(4)));
+        assertThat(periods.awaitAndCompare(WatchPeriodsTest::changesSince, LONG)).isNull();
     }
 
     @Test
     void namesTheFirstChangeThatIsMissing() throws InterruptedException {
         periods.begin(1);
-        periods.reported(List.of(written(2)));
-        assertThat(periods.difference(WatchPeriodsTest::changesSince, 1))
+        periods.recordChanges(List.of(written(2)));
+        assertThat(periods.awaitAndCompare(WatchPeriodsTest::changesSince, 1))
                 .isEqualTo("did not report " + written(3));
     }
 
     @Test
     void namesAChangeThatIsOutOfOrder() throws InterruptedException {
         periods.begin(1);
-        periods.reported(List.of(written(3)));
+        periods.recordChanges(List.of(written(3)));
         periods.begin(4);
-        assertThat(periods.difference(WatchPeriodsTest::changesSince, LONG))
+        assertThat(periods.awaitAndCompare(WatchPeriodsTest::changesSince, LONG))
                 .isEqualTo("reported %s instead of %s", written(3), written(2));
     }
 
@@ -59,7 +59,8 @@ class WatchPeriodsTest {
     void judgesTheNextWatchIfOneEndsDuringTheCheck() throws Exception {
         periods.begin(1);
         FutureTask<String> check =
-                new FutureTask<>(() -> periods.difference(WatchPeriodsTest::changesSince, LONG));
+                new FutureTask<>(
+                        () -> periods.awaitAndCompare(WatchPeriodsTest::changesSince, LONG));
         Thread checking = Thread.ofPlatform().daemon().start(check);
         while (checking.getState() != Thread.State.TIMED_WAITING) {
             Thread.onSpinWait();

@@ -18,7 +18,9 @@ enum AdmissionBug {
 
     /** A client that reads slowly through a large window counts as paused. */
     SLOW_READER_EARNS_NO_TIME(
-            "budget.PausedClientEvictor$Holder", "earn", PlantedBug.atStart(CodeBuilder::return_)),
+            "budget.PausedClientEvictor$Holder",
+            "grantReadingTime",
+            PlantedBug.atStart(CodeBuilder::return_)),
 
     /** A range stream holds far more than its part, as if it did not know the size. */
     STREAM_RESERVES_FOR_THE_WORST_CASE("api.RangeStream$Output", "trySend", maxForMin()),
@@ -29,7 +31,9 @@ enum AdmissionBug {
 
     /** A request that stops arriving keeps its memory. */
     STOPPED_REQUEST_KEEPS_ITS_MEMORY(
-            "budget.ArrivingRequest", "giveWay", PlantedBug.atStart(CodeBuilder::return_)),
+            "budget.ArrivingRequest",
+            "giveUpReservation",
+            PlantedBug.atStart(CodeBuilder::return_)),
 
     /** A stream never gives back the reservation for its last part. */
     STREAM_LEAKS_ITS_RESERVATION(

@@ -73,7 +73,7 @@ final class ClientPort {
                         threads.calls.timer(),
                         member.clock(),
                         context.measurements().metrics());
-        Services services = new Services(context.sharing(fairness, Fairness.MAIN), false);
+        Services services = new Services(context.withScheduler(fairness, Fairness.MAIN), false);
         this.methods =
                 new MethodTable(
                         services.methods(_ -> Meter.NONE),
@@ -93,9 +93,9 @@ final class ClientPort {
         ClusterVersionMonitor versions = new ClusterVersionMonitor(local, releases, log);
         Runnable turn =
                 () -> {
-                    member.opened().consensus().expire(member.clock().monotonicNanos());
-                    releases.turn();
-                    versions.turn();
+                    member.opened().consensus().expireRequests(member.clock().monotonicNanos());
+                    releases.pollIfDue();
+                    versions.proposeIfNeeded();
                 };
         var _ = threads.calls.timer().scheduleWithFixedDelay(turn, 0, 500, TimeUnit.MILLISECONDS);
     }
@@ -169,7 +169,7 @@ final class ClientPort {
         for (Use use : Use.values()) {
             accounts.put(use.name().toLowerCase(Locale.ROOT), memory.chargedBytes(use));
         }
-        accounts.put("pools", memory.takenBytes());
+        accounts.put("pools", memory.takenFromPoolsBytes());
         accounts.put("calls that wait for memory", (long) memory.waitingCalls());
         accounts.put("scheduler", fairness.load());
         accounts.put("list turns", (long) threads.takenListTurns());

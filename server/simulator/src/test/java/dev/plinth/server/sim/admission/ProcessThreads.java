@@ -113,7 +113,7 @@ final class ProcessThreads {
     }
 
     int takenListTurns() {
-        return LIST_TURNS - calls.listTurns().availablePermits();
+        return LIST_TURNS - calls.longListPermits().availablePermits();
     }
 
     boolean hasEnded() {

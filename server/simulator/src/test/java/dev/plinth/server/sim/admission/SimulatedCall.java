@@ -32,7 +32,7 @@ final class SimulatedCall extends Call {
     private Conduct conduct;
     private Listener listener = Listener.NONE;
 
-    private Memory memory = Memory.UNRESERVED;
+    private MemoryState memory = MemoryState.UNRESERVED;
     private int sentBytes;
     private boolean isSendDue;
     private boolean isPassed;
@@ -78,12 +78,12 @@ final class SimulatedCall extends Call {
     void start() {
         port.time.tell(() -> this + " begins at member " + port.index + " with " + conduct);
         port.opened(this);
-        later(this::begin);
+        runLater(this::begin);
     }
 
     /** Ends a pause. */
     void resume() {
-        later(() -> {
+        runLater(() -> {
             conduct = Conduct.PROMPT;
             planSend();
             planTake();
@@ -91,7 +91,7 @@ final class SimulatedCall extends Call {
     }
 
     void cancel() {
-        later(() -> reset(Status.CANCELLED));
+        runLater(() -> reset(Status.CANCELLED));
     }
 
     /** The member's process has ended. */
@@ -147,18 +147,20 @@ final class SimulatedCall extends Call {
     private void begin() {
         listener = port.handler(method()).start(this);
         if (method().getType() != MethodDescriptor.MethodType.UNARY) {
-            listener.ready();
+            listener.onReady();
         }
         if (end == null) {
             int length = request.bytes().length;
             boolean isWhole = length <= FRAME_BYTES && conduct.sentBytesMax() > length;
-            memory = listener.announced(length, isWhole ? null : connection.receivedBytes()::get);
+            memory =
+                    listener.onLengthAnnounced(
+                            length, isWhole ? null : connection.receivedBytes()::get);
             send(FRAME_BYTES);
         }
     }
 
     private int sendableBytes() {
-        long allowed = memory == Memory.AWAITED ? WINDOW_BYTES : Long.MAX_VALUE;
+        long allowed = memory == MemoryState.AWAITED ? WINDOW_BYTES : Long.MAX_VALUE;
         long most = Math.min(Math.min(allowed, conduct.sentBytesMax()), request.bytes().length);
         return (int) Math.max(0, most - sentBytes);
     }
@@ -168,10 +170,10 @@ final class SimulatedCall extends Call {
         if (bytes > 0 && end == null) {
             sentBytes += bytes;
             connection.receivedBytes().addAndGet(bytes);
-            listener.arrived(bytes);
+            listener.onBytesArrived(bytes);
         }
         int length = request.bytes().length;
-        if (sentBytes == length && memory != Memory.AWAITED && end == null) {
+        if (sentBytes == length && memory != MemoryState.AWAITED && end == null) {
             pass(length);
         } else if (sendableBytes() > 0 && end == null) {
             planSend();
@@ -181,14 +183,14 @@ final class SimulatedCall extends Call {
     private void pass(int length) {
         if (!isPassed) {
             isPassed = true;
-            byte[] array = listener.arrayFor(length);
+            byte[] array = listener.allocateArray(length);
             int offset = listener.offsetFor(length);
             System.arraycopy(request.bytes(), 0, array, offset, length);
-            listener.message(array, offset, length);
+            listener.onMessage(array, offset, length);
         }
         if (!isHalfClosed && !isWatch() && conduct.sentBytesMax() > length && end == null) {
             isHalfClosed = true;
-            listener.halfClosed();
+            listener.onHalfClose();
         }
     }
 
@@ -203,7 +205,7 @@ final class SimulatedCall extends Call {
     }
 
     private void afterStep(Runnable task) {
-        port.time.after(port.random.nextLong(conduct.stepNanos()), () -> later(task));
+        port.time.after(port.random.nextLong(conduct.stepNanos()), () -> runLater(task));
     }
 
     @Override
@@ -216,8 +218,8 @@ final class SimulatedCall extends Call {
     public void request(int messages) {}
 
     @Override
-    public void memoryChanged(Memory now) {
-        later(() -> {
+    public void setMemoryState(MemoryState now) {
+        runLater(() -> {
             memory = now;
             send(0);
         });
@@ -236,7 +238,7 @@ final class SimulatedCall extends Call {
         } catch (IOException e) {
             Status broken = Status.INTERNAL.withDescription(e.getMessage());
             end = end == null ? broken : end;
-            later(() -> reset(broken));
+            runLater(() -> reset(broken));
         } finally {
             message.release();
         }
@@ -291,7 +293,7 @@ final class SimulatedCall extends Call {
                 Math.min(wanted, takenBytes + Math.min(conduct.stepBytes(), openWindowBytes()));
         if (takenBytes == writtenBytes && end != null) {
             finish(end);
-            listener.ended();
+            listener.onEnded();
             return;
         }
         planWindowUpdate();
@@ -301,7 +303,7 @@ final class SimulatedCall extends Call {
             hasPaused = true;
         }
         if (!wasReady && isReady()) {
-            listener.ready();
+            listener.onReady();
         }
     }
 
@@ -319,7 +321,7 @@ final class SimulatedCall extends Call {
                         acknowledgedBytes += half;
                         planTake();
                     };
-            port.time.after(conduct.halfWindowNanos(), () -> later(update));
+            port.time.after(conduct.halfWindowNanos(), () -> runLater(update));
         }
     }
 
@@ -329,7 +331,7 @@ final class SimulatedCall extends Call {
     }
 
     @Override
-    public long takenBytes() {
+    public long sendProgressBytes() {
         return takenBytes;
     }
 
@@ -354,7 +356,7 @@ final class SimulatedCall extends Call {
         if (!isOver) {
             isCancelled = true;
             finish(status);
-            listener.ended();
+            listener.onEnded();
         }
     }
 

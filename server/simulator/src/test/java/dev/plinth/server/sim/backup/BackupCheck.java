@@ -57,7 +57,7 @@ public final class BackupCheck {
         }
 
         @Override
-        public void pause(boolean isComplete) {}
+        public void endOfObject(boolean isComplete) {}
 
         @Override
         public void progress(long done, long total) {}
@@ -99,11 +99,11 @@ public final class BackupCheck {
         try {
             HistoryChoice choice = new HistoryChoice(archive);
             if (!cluster.isEmpty()) {
-                choice.keepKeyspace(cluster);
-                choice.keepGroup(cluster);
+                choice.restrictToKeyspace(cluster);
+                choice.restrictToClusterId(cluster);
             }
             RestoreGoal goal = new RestoreGoal(status.revision(), RestoreGoal.ANY);
-            for (HistoryChoice.Extent extent : choice.named("")) {
+            for (HistoryChoice.Candidate extent : choice.named("")) {
                 try {
                     restore(archive, choice.choose(extent.name(), goal, _ -> {}), goal);
                     requireNoOlderNewest(claim, status.revision(), choice);
@@ -121,7 +121,7 @@ public final class BackupCheck {
     /** Without a choice of history, a restore may refuse, but it must not give something older. */
     private static void requireNoOlderNewest(String claim, long revision, HistoryChoice choice) {
         List<String> warnings = new ArrayList<>();
-        HistoryChoice.Extent newest;
+        HistoryChoice.Candidate newest;
         try {
             newest = choice.choose("", RestoreGoal.NEWEST, warnings::add);
         } catch (IOException _) {
@@ -133,7 +133,7 @@ public final class BackupCheck {
         }
     }
 
-    private void restore(Archive archive, HistoryChoice.Extent extent, RestoreGoal goal)
+    private void restore(Archive archive, HistoryChoice.Candidate extent, RestoreGoal goal)
             throws IOException {
         State state = new State();
         Moment reached = new BackupReplay(archive, extent.history(), goal, state, state).run();

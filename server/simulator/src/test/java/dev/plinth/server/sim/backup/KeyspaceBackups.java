@@ -77,7 +77,7 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
                                 BEAT_NANOS,
                                 BEAT_NANOS,
                                 main.pace().checksEachUpload(),
-                                main.pace().mergedDeltas()),
+                                main.pace().deltasPerMerge()),
                         machine.clock(),
                         metrics,
                         this,
@@ -137,7 +137,7 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
     }
 
     @Override
-    public Future<?> after(long nanos, Runnable task) {
+    public Future<?> schedule(long nanos, Runnable task) {
         CompletableFuture<Void> alarm = new CompletableFuture<>();
         process.after(
                 machine.clock().toReal(nanos),

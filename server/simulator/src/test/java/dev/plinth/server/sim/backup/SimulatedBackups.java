@@ -78,21 +78,21 @@ public final class SimulatedBackups {
                             slot.disk(),
                             Path.of("/data/member"),
                             QuietLog.create());
-            member.wrapApplier(journal::around);
+            member.wrapApplier(journal::recordingApplier);
             Target view = target.view(() -> graceNanos = graceNanos > 0 ? noticeNanos() : 0);
             this.backup =
                     new Backup(
                             journal,
                             () -> new Archive(view, libraries, key),
                             schedule,
-                            new Backup.Member(
+                            new Backup.MemberParts(
                                     leadership,
                                     member::backend,
                                     this,
                                     random,
                                     new Metrics(),
                                     QuietLog.create()));
-            backup.probe();
+            backup.warnIfTargetUnusable();
         }
 
         @Override
@@ -118,7 +118,7 @@ public final class SimulatedBackups {
             announce();
             for (int steps = 1 + random.nextInt(3); steps > 0; steps--) {
                 var _ = backup.upload();
-                var _ = backup.keepUp();
+                var _ = backup.maintain();
             }
             graceNanos = Math.max(0, graceNanos - pause);
             if (random.nextInt(12) == 0) {
@@ -132,7 +132,7 @@ public final class SimulatedBackups {
                 announcement = leadership.catchUp();
             } else if (announcement.isDone() && !isAnnounced) {
                 isAnnounced = true;
-                backup.announced();
+                backup.onMemberAnnounced();
             }
         }
 
@@ -284,7 +284,7 @@ public final class SimulatedBackups {
     }
 
     private long noticeNanos() {
-        return 2 * schedule.pace().checkNanos() + 3 * STEP_NANOS_MAX * slowdown;
+        return 2 * schedule.pace().checkIntervalNanos() + 3 * STEP_NANOS_MAX * slowdown;
     }
 
     private void allowForLoss() {

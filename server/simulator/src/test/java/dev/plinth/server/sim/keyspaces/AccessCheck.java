@@ -102,7 +102,7 @@ final class AccessCheck {
             for (ClientInfo clientInfo : waysIn(catalog, client)) {
                 switch (rules.choose(clientInfo)) {
                     case RoutingDecision.Main _ -> all.add(new Access(client, Catalog.MAIN));
-                    case RoutingDecision.To(Keyspace keyspace)
+                    case RoutingDecision.ToKeyspace(Keyspace keyspace)
                             when keyspace.state() != Keyspace.State.DELETED ->
                             all.add(new Access(client, keyspace.name()));
                     default -> {}

@@ -20,18 +20,18 @@ record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replic
     }
 
     @Override
-    public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
+    public void createFounderFiles(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
             throws StartException {
         process.world.founding(keyspace, snapshot);
-        real.found(keyspace, replicaId, snapshot);
+        real.createFounderFiles(keyspace, replicaId, snapshot);
     }
 
     @Override
-    public void prepare(Keyspace keyspace, long replicaId) throws StartException {
+    public void createEmptyFiles(Keyspace keyspace, long replicaId) throws StartException {
         if (!process.disk.exists(directory(keyspace))) {
             tenant(keyspace.clusterId()).making(replicaId);
         }
-        real.prepare(keyspace, replicaId);
+        real.createEmptyFiles(keyspace, replicaId);
         if (replicaId != process.machine.memberId()) {
             process.world.count("replica replaced");
         }
@@ -40,7 +40,7 @@ record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replic
     @Override
     public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
         Tenant tenant = tenant(keyspace.clusterId());
-        boolean isDamaged = tenant.isDamaged(real.storedId(keyspace).orElse(0));
+        boolean isDamaged = tenant.isDamaged(real.storedReplicaId(keyspace).orElse(0));
         try {
             Replica replica = real.open(keyspace, onChange);
             tenant.slot(process.machine).started(process, replica);
@@ -66,8 +66,8 @@ record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replic
     }
 
     @Override
-    public OptionalLong storedId(Keyspace keyspace) throws StartException {
-        return real.storedId(keyspace);
+    public OptionalLong storedReplicaId(Keyspace keyspace) throws StartException {
+        return real.storedReplicaId(keyspace);
     }
 
     @Override
@@ -76,9 +76,9 @@ record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replic
     }
 
     @Override
-    public Set<Long> stored() throws IOException {
+    public Set<Long> storedClusterIds() throws IOException {
         // The order of the real set differs from one JVM to the next.
-        return new TreeSet<>(real.stored());
+        return new TreeSet<>(real.storedClusterIds());
     }
 
     @Override

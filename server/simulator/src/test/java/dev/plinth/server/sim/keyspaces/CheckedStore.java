@@ -224,7 +224,7 @@ final class CheckedStore {
                     byte[] database =
                             world.machines[slot.index()]
                                     .disk()
-                                    .content(slot.opened().around().dir().database());
+                                    .content(slot.opened().context().dir().database());
                     ByteString file =
                             ByteString.copyFrom(database)
                                     .concat(

@@ -45,7 +45,7 @@ final class DiskCheck {
     static void requireLogWithinQuota(Tenant tenant) {
         for (ReplicaSlot slot : tenant.present()) {
             long bytes =
-                    slot.isUp() ? bytesOf(slot.machine, slot.opened().around().dir().wal()) : 0;
+                    slot.isUp() ? bytesOf(slot.machine, slot.opened().context().dir().wal()) : 0;
             if (bytes > FLOOD_QUOTA) {
                 throw new Violation(
                         "disk",
@@ -65,7 +65,7 @@ final class DiskCheck {
         for (Replica replica : process.view().replicas()) {
             DiskQuota diskQuota = replica.services().memory().quotas().disk();
             diskQuota.measure();
-            charges.put(replica.opened().around().dir().root(), diskQuota.usedBytes());
+            charges.put(replica.opened().context().dir().root(), diskQuota.usedBytes());
         }
         for (Tenant tenant : process.world.tenants()) {
             Keyspace keyspace = process.world.catalog().byClusterId(tenant.clusterId);

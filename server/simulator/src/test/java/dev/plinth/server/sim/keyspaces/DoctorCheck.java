@@ -35,27 +35,27 @@ final class DoctorCheck {
         }
 
         @Override
-        public @Nullable String portObstacle(int port) {
+        public @Nullable String whyPortIsUnavailable(int port) {
             return null;
         }
 
         @Override
-        public @Nullable String portTrouble(int port) {
+        public @Nullable String whyPortIsNotOpen(int port) {
             return null;
         }
 
         @Override
-        public List<Names> lockedOut(Catalog next) {
+        public List<Names> clientsLockedOutBy(Catalog next) {
             return List.of();
         }
 
         @Override
-        public List<ClientInfo> tenants() {
+        public List<ClientInfo> tenantConnections() {
             return List.of();
         }
 
         @Override
-        public CompletionStage<Void> settled() {
+        public CompletionStage<Void> whenMatchingCatalog() {
             return CompletableFuture.completedStage(null);
         }
     }
@@ -118,7 +118,7 @@ final class DoctorCheck {
     /** Null if there is none. A learner and a group without a version are only on their way. */
     private static @Nullable String trouble(KeyspaceProcess process, Keyspace keyspace) {
         Replica replica = process.view().replica(keyspace.clusterId());
-        if (replica == null || replica.end() != null) {
+        if (replica == null || replica.stopReason() != null) {
             return "no replica";
         }
         if (replica.hasDamagedPage()) {

@@ -128,7 +128,7 @@ final class HealthCheck {
                         .state()
                         .member()
                         .memberId();
-        return store.committed.quorums().newest().removed().contains(id);
+        return store.committed.quorums().newest().removedIds().contains(id);
     }
 
     private static boolean reportsHealth(KeyspaceProcess process, long clusterId) {
@@ -138,6 +138,6 @@ final class HealthCheck {
         Replica replica = process.view().replica(clusterId);
         return replica != null
                 && process.view().serves(clusterId)
-                && KeyspaceObstacles.of(replica).isEmpty();
+                && KeyspaceObstacles.inReplica(replica).isEmpty();
     }
 }

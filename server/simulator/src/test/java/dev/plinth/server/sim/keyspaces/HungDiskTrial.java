@@ -73,7 +73,7 @@ final class HungDiskTrial {
         }
         if (isDamage) {
             // The file is intact, so a scrub may have cleared the suspicion.
-            return victim.opened().pageDamage().pages() == 0;
+            return victim.opened().pageDamage().pageCount() == 0;
         }
         if (victim.member().memberId() != victimId) {
             return true;

@@ -49,7 +49,7 @@ final class Injuries {
 
         private static long cleanScrubs(StoreSlot slot) {
             return slot.opened()
-                    .around()
+                    .context()
                     .metrics()
                     .counter("plinth_scrub_passes_total", "")
                     .value();
@@ -104,7 +104,7 @@ final class Injuries {
 
     /** Whether a store on this machine may have met a damaged page. */
     boolean explain(SimulatedMember machine, Throwable failure) {
-        return touched.contains(machine) && DamageException.inDatabase(failure) != null;
+        return touched.contains(machine) && DamageException.findDatabaseDamage(failure) != null;
     }
 
     /** Returns whether it has, now or before. A member that is replaced loses all its replicas. */
@@ -118,7 +118,7 @@ final class Injuries {
         }
         hasHurtMember = true;
         Injury injury = Injury.of(null, victim);
-        DataDir dir = victim.opened().around().dir();
+        DataDir dir = victim.opened().context().dir();
         int kind = random.nextInt(4);
         if (kind < 2) {
             victim.end(End.STOP);
@@ -132,7 +132,7 @@ final class Injuries {
     private boolean hasAllVoters(Keyspace keyspace) {
         return keyspace.isExpired()
                 || (keyspace.state() != Keyspace.State.CREATING
-                        && keyspace.origin().unconfirmed().isEmpty()
+                        && keyspace.lifecycle().unconfirmed().isEmpty()
                         && (keyspace.state() == Keyspace.State.ACTIVE
                                 || keyspace.assignments().values().stream()
                                         .noneMatch(world.tenant(keyspace.clusterId())::isDamaged)));
@@ -148,7 +148,7 @@ final class Injuries {
         SimulatedMember victim = SimulatedMember.any(world.machines, random);
         ReplicaSlot slot = tenant.slot(victim);
         tenant.damaged(slot.member().memberId());
-        hurt(victim, Injury.of(tenant, slot), slot.opened().around().dir(), false);
+        hurt(victim, Injury.of(tenant, slot), slot.opened().context().dir(), false);
         return true;
     }
 

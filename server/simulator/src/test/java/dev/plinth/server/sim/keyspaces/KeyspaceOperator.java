@@ -138,7 +138,7 @@ final class KeyspaceOperator {
 
     /** The list decides where a certificate leads, so its clients may gain any store. */
     private void listForMain() {
-        Address before = world.catalog().main();
+        Address before = world.catalog().mainAddress();
         Address after = new Address(0, List.of(), someClients());
         call(
                 "list",
@@ -160,7 +160,7 @@ final class KeyspaceOperator {
                                 access ->
                                         !decision.restricts()
                                                 && access.store().equals(Catalog.MAIN),
-                                () -> control.decide(decision)));
+                                () -> control.changeAccessPolicy(decision)));
     }
 
     private long anyKeepMillis() {
@@ -308,7 +308,7 @@ final class KeyspaceOperator {
                 disarm(tenant.store);
             }
             for (KeyspaceProcess process : world.processes()) {
-                String trouble = process.view().trouble(tenant.clusterId);
+                String trouble = process.view().whyNotServing(tenant.clusterId);
                 if (trouble != null) {
                     advice.follow(process.machine, trouble);
                 }

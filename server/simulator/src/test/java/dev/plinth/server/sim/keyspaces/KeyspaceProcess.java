@@ -97,7 +97,7 @@ final class KeyspaceProcess {
         disk = machine.disk();
         life = machine.life();
         member = machine.up();
-        MemberContext main = member.opened().around();
+        MemberContext main = member.opened().context();
         around =
                 new MemberContext(
                         main.config(),
@@ -132,7 +132,7 @@ final class KeyspaceProcess {
         } catch (StartException e) {
             throw new Violation("start", e);
         }
-        view = catalog.newView();
+        view = catalog.newControllerState();
         member.opened().parts().onClose("keyspaces", this::close);
         if (catalog.needsController() || disk.exists(around.dir().root().resolve("keyspaces"))) {
             var _ = parts();
@@ -152,8 +152,8 @@ final class KeyspaceProcess {
                 VERSION_NANOS,
                 () -> {
                     if (member.member().clusterVersion() == null) {
-                        releases.turn();
-                        monitor.turn();
+                        releases.pollIfDue();
+                        monitor.proposeIfNeeded();
                         agreeOnVersion(releases, monitor);
                     }
                 });
@@ -178,7 +178,7 @@ final class KeyspaceProcess {
         MemberSupervisor supervisor = world.supervisor(machine);
         return supervisor != null
                 && supervisor.hasReplacedMember()
-                && String.valueOf(view.trouble(tenant.clusterId))
+                && String.valueOf(view.whyNotServing(tenant.clusterId))
                         .contains("does not list the keyspace");
     }
 
@@ -208,7 +208,7 @@ final class KeyspaceProcess {
                                 known != null && known.context.equals(replica.services())
                                         ? known
                                         : new LocalClient(
-                                                replica.services(), replica.addedCalls()));
+                                                replica.services(), replica.extensionCalls()));
     }
 
     /** The calls that change keyspaces block, so the operator goes to the control instead. */
@@ -274,14 +274,15 @@ final class KeyspaceProcess {
         after(random.nextLong(links.tickNanos()), () -> tick(links));
         MemberReplicas replicas = replicas(links);
         PeerCalls peers = new PeerCalls(this);
-        links.askForColdMembers(peers::isCold);
+        links.setIsColdTest(peers::isCold);
         ReplicaController controller =
                 new ReplicaController(
                         view,
                         catalog.events(),
                         new ReplicaController.Host(
                                 new CheckedReplicas(this, replicas),
-                                PendingCreations.in(MarkFile.ofNewKeyspaces(disk, around.dir())),
+                                PendingCreations.storedIn(
+                                        MarkFile.ofNewKeyspaces(disk, around.dir())),
                                 peers,
                                 task -> after(random.nextLong(FILE_WORK_NANOS_MAX), task::run),
                                 PARALLELISM,
@@ -315,7 +316,7 @@ final class KeyspaceProcess {
                                     null,
                                     this::features),
                             () -> {});
-            member.opened().membership().onChange(replicas::mainChanged);
+            member.opened().membership().onChange(replicas::propagateMainVersion);
             return replicas;
         } catch (StartException e) {
             throw new Violation("start", e);
@@ -338,7 +339,7 @@ final class KeyspaceProcess {
     Runnable drive(Agent agent) {
         AgentRunner.Driver driver =
                 new SimulatedThreads(this, (_, _) -> world.time.after(0, this::halt))
-                        .drive(agent, AgentRunner.Work.UPKEEP);
+                        .newDriver(agent, AgentRunner.Work.UPKEEP);
         driver.start();
         return driver::wake;
     }

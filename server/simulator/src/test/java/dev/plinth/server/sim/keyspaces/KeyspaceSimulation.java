@@ -125,7 +125,7 @@ public final class KeyspaceSimulation {
             var _ = world.backups.check(world.main.newModel());
             world.tenants().forEach(this::check);
             int answered = world.tenants().stream().mapToInt(each -> each.store.answered()).sum();
-            world.members().removed().forEach(_ -> world.count("member removed"));
+            world.members().removedIds().forEach(_ -> world.count("member removed"));
             return new Totals(
                     time.hash(), time.now() / SimulationOptions.SECOND, answered, world.counts());
         } finally {
@@ -198,7 +198,7 @@ public final class KeyspaceSimulation {
                 && world.present().stream().allMatch(each -> each.isUp() && each.isAwake())
                 && world.injuries.areHealed()
                 && !(world.plan.replacesMember() && hasLearners())
-                && world.catalog().leaving().isEmpty()
+                && world.catalog().leavingMembers().isEmpty()
                 && world.keyspaces(Keyspace.State.CREATING).isEmpty()
                 && world.active().stream().allMatch(Tenant::isWhole);
     }
@@ -422,7 +422,8 @@ public final class KeyspaceSimulation {
     }
 
     private void tellState() {
-        time.tell(() -> world.members().confState() + ", leaving " + world.catalog().leaving());
+        time.tell(() ->
+                world.members().confState() + ", leaving " + world.catalog().leavingMembers());
         time.tell(() ->
                 "settled %s, healed %s, main store quiet %s and backed up %s, keyspaces backed up %s, overdue %s"
                         .formatted(

@@ -55,7 +55,7 @@ class KeyspaceSimulationTest {
                 "files",
                 1,
                 "keyspaces.controller.ControllerContext",
-                "keepUntil",
+                "keepUntilMillis",
                 atStart(code -> code.lconst_0().lstore(1))),
 
         /** A group keeps the replica that a newer one has replaced. */
@@ -69,7 +69,7 @@ class KeyspaceSimulationTest {
                 "access",
                 2,
                 "keyspaces.catalog.AccessRules",
-                "guardsMain",
+                "mainAdmitsOnlyListed",
                 withResultOf(
                         "policy",
                         code ->
@@ -90,7 +90,7 @@ class KeyspaceSimulationTest {
                 "health",
                 1,
                 "server.clients.call.Obstacle",
-                "holds",
+                "isPresent",
                 withResultOf("isDiskShort", code -> code.pop().iconst_0())),
 
         /** Use is not charged: a tenant's log has no limit. */
@@ -106,7 +106,7 @@ class KeyspaceSimulationTest {
                 "advice",
                 3,
                 "keyspaces.controller.Creation",
-                "check",
+                "checkAndCreate",
                 withResultOf(
                         "hasMajority",
                         code ->
@@ -115,7 +115,7 @@ class KeyspaceSimulationTest {
                                         .invokevirtual(
                                                 ClassDesc.of(
                                                         "dev.plinth.keyspaces.controller.CatalogSurvey"),
-                                                "silences",
+                                                "silentMembers",
                                                 MethodTypeDesc.of(ConstantDescs.CD_List))
                                         .invokeinterface(
                                                 ConstantDescs.CD_List,

@@ -86,7 +86,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
         orExit(() -> {
             Joiner joiner = assembly().joiner(machine.disk(), dir, peers, damage);
             if (joiner == null) {
-                open(dir.hasWal() ? null : new NewCluster(machine.config()).founded());
+                open(dir.hasWal() ? null : new NewCluster(machine.config()).planFromFlags());
             } else {
                 routes = assembly().routes(joiner);
                 awaitPlan(joiner);
@@ -180,7 +180,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
 
     @Override
     public void removed() {
-        if (assembly().removed()) {
+        if (assembly().onRemoved()) {
             startAgain();
         } else {
             world.fail(

@@ -33,7 +33,7 @@ record PeerCalls(KeyspaceProcess process) implements CatalogPeers, MembershipCon
     }
 
     @Override
-    public CompletionStage<String> ask(ClusterMember member, long timeoutNanos) {
+    public CompletionStage<String> fetchReport(ClusterMember member, long timeoutNanos) {
         return process.world
                 .wires
                 .request(

@@ -44,7 +44,7 @@ final class ProcessSteward {
         WholeMember member = process.machine.up();
         StewardAssembly.Components components;
         try {
-            assembly.opened(member.opened());
+            assembly.onFilesOpened(member.opened());
             components =
                     assembly.components(member.opened(), new MainHost(member), peers(World.MAIN));
         } catch (StartException e) {
@@ -65,7 +65,7 @@ final class ProcessSteward {
     }
 
     CompletionStage<Set<Long>> fitToLead() {
-        return main.fitToLead();
+        return main.eligibleSuccessors();
     }
 
     /** Null unless that store runs here. */
@@ -82,7 +82,7 @@ final class ProcessSteward {
                 long clusterId = replica.opened().membership().clusterId();
                 try {
                     own =
-                            assembly.staffOfKeyspace(
+                            assembly.keyspaceSteward(
                                     replica.opened(), new ReplicaHost(replica), peers(clusterId));
                 } catch (IOException e) {
                     throw new StartException("cannot access member directory", e);

@@ -3,8 +3,8 @@ package dev.plinth.server.sim.keyspaces;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.mvcc.lease.Lessor;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.api.LocalLeases;
 import dev.plinth.server.lifecycle.RunningParts;
@@ -46,9 +46,9 @@ final class ReplicaSlot implements StoreSlot {
 
     // --- the steps of a start ---
 
-    void filesOpened(Engine engine, RunningParts parts) {
+    void filesOpened(OpenedStorage engine, RunningParts parts) {
         LogRecord log = tenant.starting(engine.membership().localId());
-        log.found(engine.found().entries());
+        log.found(engine.openedLog().entries());
         if (tenant.store.committed.lastIndex() == 0) {
             tenant.store.committed.foundedWith(engine.backend().get().consistentIndex(), log);
         }
@@ -121,7 +121,7 @@ final class ReplicaSlot implements StoreSlot {
 
     String state() {
         KeyspaceProcess process = world.process(machine);
-        String trouble = process == null ? "down" : process.view().trouble(tenant.clusterId);
+        String trouble = process == null ? "down" : process.view().whyNotServing(tenant.clusterId);
         return running == null
                 ? "%s, member %d: closed, %s".formatted(tenant, index(), trouble)
                 : "%s, %s, %s, %s"
@@ -140,7 +140,7 @@ final class ReplicaSlot implements StoreSlot {
     @Override
     public boolean isUp() {
         Running now = running;
-        if (now == null || !now.replica().isAnnounced() || now.replica().end() != null) {
+        if (now == null || !now.replica().isAnnounced() || now.replica().stopReason() != null) {
             return false;
         }
         Keyspace keyspace = now.process().catalog().get(tenant.clusterId);
@@ -152,7 +152,7 @@ final class ReplicaSlot implements StoreSlot {
         if (running != null) {
             running.process()
                     .run(() -> {
-                        if (forLife == life && running().replica().end() == null) {
+                        if (forLife == life && running().replica().stopReason() == null) {
                             work.run();
                         }
                     });

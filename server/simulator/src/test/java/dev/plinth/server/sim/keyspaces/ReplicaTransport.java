@@ -97,7 +97,7 @@ final class ReplicaTransport implements ReplicaNetwork.Attachment, LinkedReplica
         }
         ByteArrayOutputStream database = new ByteArrayOutputStream();
         Message head;
-        try (SnapshotSource.PinnedSnapshot pinned = core.states().pin(message)) {
+        try (SnapshotSource.PinnedSnapshot pinned = core.snapshotSource().pin(message)) {
             pinned.writeTo(Channels.newChannel(database), 0);
             head = pinned.message();
         } catch (IOException | DatabaseException.Corrupted e) {
@@ -131,15 +131,15 @@ final class ReplicaTransport implements ReplicaNetwork.Attachment, LinkedReplica
     }
 
     private boolean receive(Message message, byte[] database) {
-        if (!linked.gate().admits(message)) {
+        if (!linked.filter().admits(message)) {
             return false;
         }
         Snapshot announced = Objects.requireNonNull(message.snapshot());
         SnapshotSink.IncomingDatabase incoming = null;
         try {
-            incoming = core.received().begin(announced.metadata());
+            incoming = core.receivedSnapshots().begin(announced.metadata());
             incoming.write(ByteBuffer.wrap(database));
-            Message complete = message.toBuilder().snapshot(incoming.keep(announced)).build();
+            Message complete = message.toBuilder().snapshot(incoming.persist(announced)).build();
             world.count("snapshot");
             return core.consensus().receiver().receive(List.of(complete), () -> {});
         } catch (IOException _) {

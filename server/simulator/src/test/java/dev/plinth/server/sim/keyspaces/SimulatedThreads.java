@@ -125,7 +125,7 @@ final class SimulatedThreads implements AgentRunner {
     }
 
     @Override
-    public Driver drive(Agent agent, Work work) {
+    public Driver newDriver(Agent agent, Work work) {
         return new Turns(agent, work);
     }
 

@@ -5,8 +5,8 @@ import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.keyspaces.memory.ReplicaEngines;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.server.boot.WholeMember;
-import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberContext;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.state.storage.DataDir;
@@ -46,7 +46,7 @@ final class SmallEngines implements ReplicaEngines {
         StoreQuotas memory = new StoreQuotas();
         for (StoreQuotas.Kind kind : StoreQuotas.Kind.values()) {
             memory.of(kind)
-                    .withTotal(() ->
+                    .setTotalSource(() ->
                             kind == StoreQuotas.Kind.SHARED ? SHARED_MEMORY_BYTES : MEMORY_BYTES);
         }
         real =
@@ -115,13 +115,14 @@ final class SmallEngines implements ReplicaEngines {
     }
 
     @Override
-    public boolean lacksRoom(long clusterId) {
-        return real.lacksRoom(clusterId);
+    public boolean mustStayStoppedForDiskSpace(long clusterId) {
+        return real.mustStayStoppedForDiskSpace(clusterId);
     }
 
     @Override
-    public OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts) {
-        OvercommitPool.Account overcommit = real.join(engine, dir, parts);
+    public OvercommitPool.Account addReplica(
+            OpenedStorage engine, DataDir dir, RunningParts parts) {
+        OvercommitPool.Account overcommit = real.addReplica(engine, dir, parts);
         process.world
                 .tenant(engine.membership().clusterId())
                 .slot(process.machine)

@@ -115,7 +115,7 @@ final class Tenant {
         }
         // An undelete goes by these.
         if (!keyspace.assignments().keySet().equals(world.members().members().keySet())
-                || !keyspace.origin()
+                || !keyspace.lifecycle()
                         .unconfirmed()
                         .equals(Set.copyOf(world.members().confState().learners()))) {
             return false;
@@ -139,7 +139,7 @@ final class Tenant {
     /** Whether the others can fill a replica again: nothing survives the loss of a majority. */
     boolean canLoseReplica() {
         return isWhole()
-                && world.catalog().leaving().isEmpty()
+                && world.catalog().leavingMembers().isEmpty()
                 && world.members().confState().voters().size() >= 3
                 && !world.injuries.endanger(this);
     }

@@ -8,7 +8,7 @@ import dev.plinth.server.sim.files.FileDamage;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.steward.statefulset.ClusterRecord;
 import dev.plinth.steward.statefulset.Kubernetes;
-import dev.plinth.steward.statefulset.SetSize;
+import dev.plinth.steward.statefulset.StatefulSetSize;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
@@ -136,7 +136,7 @@ final class SetNemesis implements Kubernetes.Api {
     }
 
     void damage(SimulatedPod victim) {
-        DataDir dir = victim.slot.up().opened().around().dir();
+        DataDir dir = victim.slot.up().opened().context().dir();
         int kind = random.nextInt(6);
         if (kind < 2) {
             victim.kill(SimulatedMember.End.STOP);
@@ -171,9 +171,9 @@ final class SetNemesis implements Kubernetes.Api {
     }
 
     @Override
-    public SetSize size() throws IOException {
+    public StatefulSetSize voterSetSize() throws IOException {
         requireUp();
-        return new SetSize(
+        return new StatefulSetSize(
                 voters,
                 (int)
                         world.pods.stream()
@@ -182,7 +182,7 @@ final class SetNemesis implements Kubernetes.Api {
     }
 
     @Override
-    public int replicaCount() throws IOException {
+    public int readReplicaCount() throws IOException {
         requireUp();
         return replicas;
     }
@@ -194,7 +194,7 @@ final class SetNemesis implements Kubernetes.Api {
     }
 
     @Override
-    public void replace(ClusterRecord expected, ClusterRecord next) throws IOException {
+    public void replaceRecord(ClusterRecord expected, ClusterRecord next) throws IOException {
         if (!record().equals(expected)) {
             throw new IOException("conflict");
         }

@@ -134,7 +134,8 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     /** Whether the running member has met damage. */
     boolean knowsOfDamage() {
-        return slot.up().member().damage() != null || slot.up().opened().pageDamage().pages() > 0;
+        return slot.up().member().damage() != null
+                || slot.up().opened().pageDamage().pageCount() > 0;
     }
 
     /** Whether its report gives a reason for a step that it holds back. */
@@ -163,7 +164,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     void gotMembers(List<ClusterMember> members) {
         if (!world.isStatefulSet
                 && joiner != null
-                && world.cluster().removed().contains(volumeId)
+                && world.cluster().removedIds().contains(volumeId)
                 && members.stream().noneMatch(each -> each.peerUrls().contains(url(name)))) {
             isRemoved = true;
         }
@@ -201,7 +202,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         time.tell(() -> name + ": deleted");
         var _ =
                 shutdownGuard
-                        .begin()
+                        .requestShutdown()
                         .thenRun(() -> {
                             world.steps.stops(this);
                             later(0, () -> kill(SimulatedMember.End.STOP));
@@ -281,9 +282,9 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         orExit(() -> {
             joiner = process().joiner(slot.disk(), dir, world.peers.of(this), damage);
             if (joiner == null && volumeId == 0 && !world.isStatefulSet) {
-                open(new StartPlan(new NewCluster(slot.config()).founded(), false));
+                open(new StartPlan(new NewCluster(slot.config()).planFromFlags(), false));
             } else if (joiner == null) {
-                open(process().usualPlan());
+                open(process().planWithExistingFiles());
             } else {
                 routes = process().routes(joiner);
                 awaitPlan();
@@ -364,7 +365,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         quota = new BackendQuota(QUOTA_BYTES, () -> real.backend().get().sizeBytes());
         OpenedMember opened =
                 new OpenedMember(
-                        real.around(),
+                        real.context(),
                         real.backend(),
                         real.pageDamage(),
                         real.wal(),
@@ -374,13 +375,13 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         real.membership(),
                         real.consensus(),
                         real.applier(),
-                        real.additions(),
+                        real.changeRegistry(),
                         real.parts());
         startedAt = time.now();
 
         StewardAssembly.Components components;
         try {
-            process().opened(opened);
+            process().onFilesOpened(opened);
             components = process().components(opened, new Host(member), world.peers.of(this));
         } catch (StartException e) {
             throw new Violation("start", e);
@@ -390,7 +391,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         routes = components.routes();
         shutdownGuard = components.shutdownGuard();
         Steward steward = components.steward();
-        member.keepUp(this::startAgain, steward::fitToLead);
+        member.keepUp(this::startAgain, steward::eligibleSuccessors);
         steward.wakeWith(() -> soon(() -> turn(steward)));
         keepTurning(steward);
         keepTurning(Objects.requireNonNull(components.scrub()));
@@ -434,7 +435,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     @Override
     public void removed() {
-        if (process().removed()) {
+        if (process().onRemoved()) {
             isRemoved = !world.isStatefulSet;
             startAgain();
         } else {

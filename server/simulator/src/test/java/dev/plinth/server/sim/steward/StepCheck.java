@@ -185,7 +185,7 @@ final class StepCheck {
     void look() {
         ClusterView cluster = world.cluster();
         for (Removal removal : List.copyOf(removals)) {
-            if (cluster.removed().contains(removal.id())) {
+            if (cluster.removedIds().contains(removal.id())) {
                 removals.remove(removal);
                 if (removal.logs().stream().noneMatch(log -> log.isDurable(removal.committed()))) {
                     violated(
@@ -239,7 +239,7 @@ final class StepCheck {
 
     /** A pod gives up its files, and starts as a new member. */
     void replacesFiles(SimulatedPod pod, ClusterPlan plan) {
-        boolean isFounding = plan.existing().isEmpty();
+        boolean isFounding = plan.existingMembers().isEmpty();
         count(isFounding ? "found" : pod.isInjured ? "repair" : "join");
         if (isFounding && world.isStatefulSet && !world.cluster().members().isEmpty()) {
             violated("one cluster", pod.name + " founds a second cluster");
@@ -280,12 +280,12 @@ final class StepCheck {
     ClusterCalls around(SimulatedPod by, ClusterCalls calls) {
         return new ClusterCalls() {
             @Override
-            public CompletionStage<Added> add(List<String> peerUrls, boolean isLearner) {
+            public CompletionStage<AddResult> add(List<String> peerUrls, boolean isLearner) {
                 throw new Violation("new id", "each pod chooses its own");
             }
 
             @Override
-            public CompletionStage<Added> addLearner(long id, List<String> peerUrls) {
+            public CompletionStage<AddResult> addLearner(long id, List<String> peerUrls) {
                 return change(by, "add", () -> calls.addLearner(id, peerUrls));
             }
 

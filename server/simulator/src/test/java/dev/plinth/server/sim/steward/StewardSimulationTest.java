@@ -3,7 +3,7 @@ package dev.plinth.server.sim.steward;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.plinth.server.replication.hashes.SuspectSnapshots;
+import dev.plinth.server.replication.hashes.SuspectSnapshotGuard;
 import dev.plinth.server.replication.reconfiguration.CorruptionHandover;
 import dev.plinth.server.sim.MutantLoader;
 import dev.plinth.server.sim.PlantedBug;
@@ -94,7 +94,7 @@ class StewardSimulationTest {
         /** What is committed proves a working disk, also in an idle cluster. */
         NO_PROBE(
                 "dev.plinth.steward.WriteProbe",
-                "required",
+                "requiredIndex",
                 "quorum",
                 PlantedBug.atStart(code ->
                         code.aload(0)
@@ -125,15 +125,18 @@ class StewardSimulationTest {
                 Safety.class.getName(), "isSuspect", "quorum|wrong keys", returns(false)),
         /** A leader sends its database whatever the alarm says. */
         SUSPECT_SENDS_SNAPSHOTS(
-                SuspectSnapshots.class.getName(),
+                SuspectSnapshotGuard.class.getName(),
                 "check",
                 "wrong keys",
                 PlantedBug.atStart(CodeBuilder::return_)),
         /** A leader that the alarm names stays. */
-        SUSPECT_LEADS(CorruptionHandover.class.getName(), "mustGo", "leader", returns(false)),
+        SUSPECT_LEADS(CorruptionHandover.class.getName(), "mustStepDown", "leader", returns(false)),
         /** The helper forgets a repair although its removal may still be committed. */
         LATE_REMOVAL_IS_FORGOTTEN(
-                Repairs.class.getName(), "isSettled", "liveness|stranded", returns(true)),
+                Repairs.class.getName(),
+                "confirmRemovalOutcome",
+                "liveness|stranded",
+                returns(true)),
         /** A removed member exits if it is not added again in time. */
         REMOVED_MEMBER_GIVES_UP(Rejoin.class.getName(), "mayBeAdded", "stranded", returns(false)),
         /** The alarm NOSPACE of a dead learner stays. */
@@ -145,7 +148,7 @@ class StewardSimulationTest {
         /** A repair waits, and the member's report does not say why. */
         WAITS_IN_SILENCE(
                 Steward.class.getName(),
-                "waits",
+                "waitReasons",
                 "silence",
                 PlantedBug.atStart(code ->
                         code.invokestatic(

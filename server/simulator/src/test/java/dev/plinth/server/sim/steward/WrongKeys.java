@@ -65,7 +65,7 @@ final class WrongKeys {
         return world.pods.stream()
                 .anyMatch(pod ->
                         pod.slot.isLeader()
-                                && pod.slot.opened().alarms().suspects(pod.volumeId)
+                                && pod.slot.opened().alarms().mayBeCorrupt(pod.volumeId)
                                 && needsSnapshotForQuorum(pod));
     }
 
@@ -100,7 +100,7 @@ final class WrongKeys {
      */
     boolean isKnownWrong(SimulatedPod by, long id) {
         return by.slot.isUp()
-                && by.slot.opened().alarms().suspects(id)
+                && by.slot.opened().alarms().mayBeCorrupt(id)
                 && by.slot.member().appliedIndex() >= disarmedIndex;
     }
 
@@ -114,10 +114,10 @@ final class WrongKeys {
         long id = pod.slot.memberId();
         return (data, offset, length, isNewer) -> {
             boolean wasRaised = alarms.isActive(AlarmType.CORRUPT);
-            boolean wasSuspect = alarms.suspects(id);
+            boolean wasSuspect = alarms.mayBeCorrupt(id);
             applier.apply(data, offset, length, isNewer);
             boolean isRaised = alarms.isActive(AlarmType.CORRUPT);
-            boolean isSuspect = alarms.suspects(id);
+            boolean isSuspect = alarms.mayBeCorrupt(id);
             Backend backend = pod.slot.up().backend();
             if (isSuspect && !wasSuspect) {
                 backend.put(SchemaBucket.CLUSTER, KEY, Long.toString(id).getBytes(US_ASCII));

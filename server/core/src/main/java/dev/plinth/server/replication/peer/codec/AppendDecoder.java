@@ -12,9 +12,9 @@ import java.util.function.Consumer;
 
 /**
  * Decodes what {@link AppendEncoder} writes. An append is either a whole message, or a
- * <em>following</em> one, which continues the previous append and so consists only of entries and a
- * commit index. Link heartbeats, which only keep the connection alive, are skipped. The {@code
- * take} methods return false if the next part of the stream has not arrived completely.
+ * <em>continuation</em> of the previous append, which consists only of entries and a commit index.
+ * Link heartbeats, which only keep the connection alive, are skipped. The {@code take} methods
+ * return false if the next part of the stream has not arrived completely.
  */
 final class AppendDecoder implements StreamDecoder {
     /** The next part of the stream. */
@@ -31,13 +31,13 @@ final class AppendDecoder implements StreamDecoder {
     private final long remoteId;
     private final long localId;
     private final long frameBytesMax;
-    private final SplitFieldReader frames;
+    private final SplitFieldReader fieldReader;
     private Expecting expecting = Expecting.KIND;
 
-    /** Term and last index of the previous append, where the next one may continue. */
-    private long term;
+    /** The term of the previous append, which a continuation has too. */
+    private long previousTerm;
 
-    private long index;
+    private long previousLastIndex;
     private long entriesLeft;
 
     /** The size of the current append's entries so far, with their length fields. */
@@ -49,14 +49,14 @@ final class AppendDecoder implements StreamDecoder {
         this.remoteId = remoteId;
         this.localId = localId;
         this.frameBytesMax = frameBytesMax;
-        this.frames = SplitFieldReader.ofStream(frameBytesMax);
+        this.fieldReader = SplitFieldReader.ofStream(frameBytesMax);
     }
 
     @Override
     public void decode(ByteBuf in, Consumer<Message> messages) throws StreamFormatException {
-        boolean isMore = true;
-        while (isMore) {
-            isMore =
+        boolean madeProgress = true;
+        while (madeProgress) {
+            madeProgress =
                     switch (expecting) {
                         case KIND -> takeKind(in);
                         case ENTRY, MESSAGE -> takePayload(in, messages);
@@ -67,18 +67,18 @@ final class AppendDecoder implements StreamDecoder {
 
     private boolean takeNumber(ByteBuf in, Consumer<Message> messages)
             throws StreamFormatException {
-        if (!frames.readNumber(in)) {
+        if (!fieldReader.readNumber(in)) {
             return false;
         }
-        long number = frames.number();
+        long number = fieldReader.takeNumber();
         switch (expecting) {
             case COUNT -> beginEntries(number);
             case ENTRY_LENGTH -> beginEntry(number);
             case MESSAGE_LENGTH -> {
-                frames.beginPayload(number);
+                fieldReader.beginPayload(number);
                 expecting = Expecting.MESSAGE;
             }
-            case COMMIT -> endFollowing(number, messages);
+            case COMMIT -> endContinuation(number, messages);
             case KIND, ENTRY, MESSAGE -> throw new AssertionError(expecting);
         }
         return true;
@@ -89,7 +89,7 @@ final class AppendDecoder implements StreamDecoder {
             return false;
         }
         int kind = in.readUnsignedByte();
-        if (kind == AppendEncoder.FOLLOWING) {
+        if (kind == AppendEncoder.CONTINUATION) {
             expecting = Expecting.COUNT;
         } else if (kind == AppendEncoder.WHOLE) {
             expecting = Expecting.MESSAGE_LENGTH;
@@ -112,7 +112,7 @@ final class AppendDecoder implements StreamDecoder {
     }
 
     private void beginEntry(long length) throws StreamFormatException {
-        frames.beginPayload(length);
+        fieldReader.beginPayload(length);
         entryBytes += length + Long.BYTES;
         if (entryBytes > frameBytesMax) {
             throw new StreamFormatException(
@@ -124,8 +124,8 @@ final class AppendDecoder implements StreamDecoder {
         expecting = Expecting.ENTRY;
     }
 
-    /** Builds the message of a following append, with the term and index of the previous one. */
-    private void endFollowing(long commit, Consumer<Message> messages) {
+    /** Builds the message of a continuation, with the term and index of the previous append. */
+    private void endContinuation(long commit, Consumer<Message> messages) {
         List<Entry> taken =
                 entries.size() == 1 ? List.of(entries.getFirst()) : List.copyOf(entries);
         entries.clear();
@@ -133,19 +133,19 @@ final class AppendDecoder implements StreamDecoder {
                 Message.of(MessageType.APP)
                         .from(remoteId)
                         .to(localId)
-                        .term(term)
-                        .logTerm(term)
-                        .index(index)
+                        .term(previousTerm)
+                        .logTerm(previousTerm)
+                        .index(previousLastIndex)
                         .entries(taken)
                         .commit(commit)
                         .build());
-        index += taken.size();
+        previousLastIndex += taken.size();
         expecting = Expecting.KIND;
     }
 
     private boolean takePayload(ByteBuf in, Consumer<Message> messages)
             throws StreamFormatException {
-        byte[] encoded = frames.readPayload(in);
+        byte[] encoded = fieldReader.readPayload(in);
         if (encoded == null) {
             return false;
         }
@@ -159,9 +159,9 @@ final class AppendDecoder implements StreamDecoder {
             expecting = entriesLeft == 0 ? Expecting.COMMIT : Expecting.ENTRY_LENGTH;
             return true;
         }
-        Message message = MessageDecoder.message(encoded);
-        term = message.term();
-        index = message.index() + message.entries().size();
+        Message message = MessageDecoder.decodeMessage(encoded);
+        previousTerm = message.term();
+        previousLastIndex = message.index() + message.entries().size();
         expecting = Expecting.KIND;
         messages.accept(message);
         return true;

@@ -23,13 +23,13 @@ import java.util.List;
 final class AppendEncoder implements StreamEncoder {
     // The types of frames, in the order of the table above.
     static final int LINK_HEARTBEAT = 0;
-    static final int FOLLOWING = 1;
+    static final int CONTINUATION = 1;
     static final int WHOLE = 2;
 
     private final WireForm form;
     private final byte[] header = new byte[Entry.HEADER_SIZE_MAX];
-    private long term;
-    private long index;
+    private long previousTerm;
+    private long previousLastIndex;
 
     /**
      * @param form the etcd release whose encoding of entries to use
@@ -40,24 +40,24 @@ final class AppendEncoder implements StreamEncoder {
 
     @Override
     public void encode(Message message, ByteBuf out) {
-        boolean isFollowing =
-                index == message.index()
-                        && term == message.logTerm()
+        boolean isContinuation =
+                previousLastIndex == message.index()
+                        && previousTerm == message.logTerm()
                         && message.logTerm() == message.term();
-        if (isFollowing) {
-            encodeFollowing(message, out);
+        if (isContinuation) {
+            encodeContinuation(message, out);
             return;
         }
         out.writeByte(WHOLE);
         out.writeLong(message.encodedSize(form));
         message.writeTo(new BufferSink(out), form);
-        term = message.term();
-        index = message.index() + message.entries().size();
+        previousTerm = message.term();
+        previousLastIndex = message.index() + message.entries().size();
     }
 
-    private void encodeFollowing(Message message, ByteBuf out) {
+    private void encodeContinuation(Message message, ByteBuf out) {
         List<Entry> entries = message.entries();
-        out.writeByte(FOLLOWING);
+        out.writeByte(CONTINUATION);
         out.writeLong(entries.size());
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
@@ -74,7 +74,7 @@ final class AppendEncoder implements StreamEncoder {
             }
         }
         out.writeLong(message.commit());
-        index += entries.size();
+        previousLastIndex += entries.size();
     }
 
     @Override

@@ -18,8 +18,8 @@ public final class MessageDecoder implements StreamDecoder {
     static final int SHORT_BYTES = 128;
 
     private final SplitFieldReader frames;
-    private byte[] shortBytes = new byte[SHORT_BYTES];
-    private MessageParser parser = new MessageParser(shortBytes);
+    private byte[] shortMessageBuffer = new byte[SHORT_BYTES];
+    private MessageParser parser = new MessageParser(shortMessageBuffer);
     private boolean isInMessage;
 
     MessageDecoder(long frameBytesMax) {
@@ -33,9 +33,9 @@ public final class MessageDecoder implements StreamDecoder {
                 if (!frames.readNumber(in)) {
                     return;
                 }
-                long length = frames.number();
+                long length = frames.takeNumber();
                 if (length >= 0 && length <= Math.min(SHORT_BYTES, in.readableBytes())) {
-                    pass(shortMessage(in, (int) length), messages);
+                    emitUnlessLinkHeartbeat(decodeShortMessage(in, (int) length), messages);
                     continue;
                 }
                 frames.beginPayload(length);
@@ -46,27 +46,27 @@ public final class MessageDecoder implements StreamDecoder {
                 return;
             }
             isInMessage = false;
-            pass(message(encoded), messages);
+            emitUnlessLinkHeartbeat(decodeMessage(encoded), messages);
         }
     }
 
-    private static void pass(Message message, Consumer<Message> messages) {
+    private static void emitUnlessLinkHeartbeat(Message message, Consumer<Message> messages) {
         // A WarmUpNotice has the form of a link heartbeat, but must not be dropped.
-        if (!MessageEncoder.isLinkHeartbeat(message) || WarmUpNotice.is(message)) {
+        if (!MessageEncoder.isLinkHeartbeat(message) || WarmUpNotice.isNotice(message)) {
             messages.accept(message);
         }
     }
 
-    private Message shortMessage(ByteBuf in, int length) throws StreamFormatException {
-        in.readBytes(shortBytes, 0, length);
+    private Message decodeShortMessage(ByteBuf in, int length) throws StreamFormatException {
+        in.readBytes(shortMessageBuffer, 0, length);
         try {
             Message message = parser.parse(length);
             if (!message.context().isEmpty()
                     || message.entries().size() + message.responses().size() > 0
                     || message.snapshot() != null) {
                 // The message refers to the array, so the next message needs a new one.
-                shortBytes = new byte[SHORT_BYTES];
-                parser = new MessageParser(shortBytes);
+                shortMessageBuffer = new byte[SHORT_BYTES];
+                parser = new MessageParser(shortMessageBuffer);
             }
             return message;
         } catch (RaftDecodeException e) {
@@ -75,7 +75,7 @@ public final class MessageDecoder implements StreamDecoder {
     }
 
     /** Decodes one message without its length. The result may refer to the array. */
-    public static Message message(byte[] encoded) throws StreamFormatException {
+    public static Message decodeMessage(byte[] encoded) throws StreamFormatException {
         try {
             return Message.decode(encoded, 0, encoded.length);
         } catch (RaftDecodeException e) {

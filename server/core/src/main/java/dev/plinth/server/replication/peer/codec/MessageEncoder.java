@@ -19,7 +19,7 @@ final class MessageEncoder implements StreamEncoder {
     private static final Message LINK_HEARTBEAT = Message.of(MessageType.HEARTBEAT).build();
 
     private final WireForm form;
-    private final byte[] shortBytes = new byte[MessageDecoder.SHORT_BYTES];
+    private final byte[] shortMessageBuffer = new byte[MessageDecoder.SHORT_BYTES];
 
     /**
      * @param form the etcd release whose encoding of {@code raftpb.Message} to use
@@ -32,8 +32,8 @@ final class MessageEncoder implements StreamEncoder {
     public void encode(Message message, ByteBuf out) {
         int size = message.encodedSize(form);
         out.writeLong(size);
-        if (size <= shortBytes.length) {
-            out.writeBytes(shortBytes, 0, message.writeTo(shortBytes, 0, form));
+        if (size <= shortMessageBuffer.length) {
+            out.writeBytes(shortMessageBuffer, 0, message.writeTo(shortMessageBuffer, 0, form));
         } else {
             message.writeTo(new BufferSink(out), form);
         }

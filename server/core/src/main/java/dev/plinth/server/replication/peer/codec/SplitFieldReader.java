@@ -12,28 +12,28 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SplitFieldReader {
     /** How much to allocate for a payload before its bytes have arrived. */
-    private static final int FIRST_BYTES = 64 << 10;
+    private static final int PREALLOCATED_BYTES = 64 << 10;
 
     /**
-     * Replaces {@link #FIRST_BYTES} for a stream from a member that this one has dialled, and so
-     * trusts more. It holds any entry within the default request limit.
+     * Replaces {@link #PREALLOCATED_BYTES} for a stream that this member has opened itself, because
+     * it trusts that peer more. Any entry within the default request limit fits into this size.
      */
-    private static final int MEMBER_FIRST_BYTES = 2 << 20;
+    private static final int STREAM_PREALLOCATED_BYTES = 2 << 20;
 
     private static final byte[] NOTHING = {};
 
     private final long payloadBytesMax;
     private long number;
-    private int numberFilled;
+    private int numberBytesRead;
     private byte[] payload = NOTHING;
-    private int payloadFilled;
+    private int payloadBytesRead;
     private int payloadLength = -1;
 
     /**
      * The most that is allocated for a payload before its bytes have arrived. It starts as one of
      * the two constants above, and grows to twice the size of the peer's largest payload so far.
      */
-    private int trustedBytes = FIRST_BYTES;
+    private int preallocatedBytesMax = PREALLOCATED_BYTES;
 
     public SplitFieldReader(long payloadBytesMax) {
         this.payloadBytesMax = payloadBytesMax;
@@ -42,28 +42,28 @@ public final class SplitFieldReader {
     /** Creates a reader for a stream that this member has opened to another one. */
     static SplitFieldReader ofStream(long payloadBytesMax) {
         SplitFieldReader reader = new SplitFieldReader(payloadBytesMax);
-        reader.trustedBytes = MEMBER_FIRST_BYTES;
+        reader.preallocatedBytesMax = STREAM_PREALLOCATED_BYTES;
         return reader;
     }
 
     /**
-     * Reads the available part of an 8-byte integer. Returns true once {@link #number} has the
-     * complete value.
+     * Reads the available part of an 8-byte integer. Returns true once the integer is complete;
+     * {@link #takeNumber} then returns it.
      */
     public boolean readNumber(ByteBuf in) {
-        if (numberFilled == 0 && in.isReadable(Long.BYTES)) {
+        if (numberBytesRead == 0 && in.isReadable(Long.BYTES)) {
             number = in.readLong();
             return true;
         }
-        for (; numberFilled < Long.BYTES && in.isReadable(); numberFilled++) {
+        for (; numberBytesRead < Long.BYTES && in.isReadable(); numberBytesRead++) {
             number = number << Byte.SIZE | in.readUnsignedByte();
         }
-        return numberFilled == Long.BYTES;
+        return numberBytesRead == Long.BYTES;
     }
 
     /** Returns the integer, which is big-endian, and prepares for the next one. */
-    public long number() {
-        numberFilled = 0;
+    public long takeNumber() {
+        numberBytesRead = 0;
         return number;
     }
 
@@ -78,8 +78,8 @@ public final class SplitFieldReader {
                             payloadBytesMax));
         }
         payloadLength = (int) length;
-        payloadFilled = 0;
-        payload = new byte[Math.min(payloadLength, trustedBytes)];
+        payloadBytesRead = 0;
+        payload = new byte[Math.min(payloadLength, preallocatedBytesMax)];
     }
 
     /**
@@ -87,17 +87,18 @@ public final class SplitFieldReader {
      * before; the caller then owns the array.
      */
     public byte @Nullable [] readPayload(ByteBuf in) {
-        int taken = Math.min(payloadLength - payloadFilled, in.readableBytes());
-        if (payloadFilled + taken > payload.length) {
-            payload = Arrays.copyOf(payload, capacityFor(payloadFilled + taken));
+        int taken = Math.min(payloadLength - payloadBytesRead, in.readableBytes());
+        if (payloadBytesRead + taken > payload.length) {
+            payload = Arrays.copyOf(payload, capacityFor(payloadBytesRead + taken));
         }
-        in.readBytes(payload, payloadFilled, taken);
-        payloadFilled += taken;
-        if (payloadFilled < payloadLength) {
+        in.readBytes(payload, payloadBytesRead, taken);
+        payloadBytesRead += taken;
+        if (payloadBytesRead < payloadLength) {
             return null;
         }
         byte[] whole = payload;
-        trustedBytes = Math.clamp(2L * payloadLength, trustedBytes, Integer.MAX_VALUE);
+        preallocatedBytesMax =
+                Math.clamp(2L * payloadLength, preallocatedBytesMax, Integer.MAX_VALUE);
         payload = NOTHING;
         payloadLength = -1;
         return whole;

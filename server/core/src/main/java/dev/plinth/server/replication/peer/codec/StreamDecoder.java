@@ -4,7 +4,10 @@ import dev.plinth.raft.Message;
 import io.netty.buffer.ByteBuf;
 import java.util.function.Consumer;
 
-/** Decodes the stream on one connection. Frames may be split at any point. */
+/**
+ * Decodes the stream of raft messages on one connection from a peer. Frames may be split at any
+ * point.
+ */
 public sealed interface StreamDecoder permits MessageDecoder, AppendDecoder {
     long FRAME_BYTES_MAX = 512L << 20;
 

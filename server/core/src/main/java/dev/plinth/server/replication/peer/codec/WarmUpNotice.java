@@ -20,7 +20,7 @@ public final class WarmUpNotice {
     }
 
     /** Whether the message is such a notice. */
-    public static boolean is(Message message) {
+    public static boolean isNotice(Message message) {
         return MessageEncoder.isLinkHeartbeat(message)
                 && (message.rejectHint() == COLD || message.rejectHint() == WARM);
     }

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * example that the learner is not ready. After other failures, it tries again.
  */
 public final class ForwardedPromotions implements ClusterOperations.LeaderPromotions {
-    private static final long PAUSE_NANOS = 50_000_000L;
+    private static final long RETRY_PAUSE_NANOS = 50_000_000L;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
     private final LocalMember member;
@@ -72,7 +72,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
                 retryOrTimeOut();
                 return;
             }
-            long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
+            long remainingNanos = Math.max(1, deadlineNanos - clock.monotonicNanos());
             var _ =
                     http.post(
                                     PeerUrl.of(urls.get(attempts++ % urls.size())),
@@ -83,9 +83,9 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
                                             headers.set(HttpHeaderNames.AUTHORIZATION, token);
                                         }
                                     },
-                                    left,
+                                    remainingNanos,
                                     RESPONSE_BYTES_MAX)
-                            .whenComplete((response, _) -> received(response));
+                            .whenComplete((response, _) -> handleResponse(response));
         }
 
         private List<String> leaderUrls() {
@@ -97,17 +97,18 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
                     .orElse(List.of());
         }
 
-        private void received(PeerHttp.@Nullable Response response) {
+        /** Completes the call or tries again. The response is null if the request has failed. */
+        private void handleResponse(PeerHttp.@Nullable Response response) {
             if (response == null) {
                 retryOrTimeOut();
                 return;
             }
             switch (response.status()) {
-                case 200 -> takeMembers(response.text());
-                case 404 -> refused(EtcdError.MEMBER_NOT_FOUND);
-                case 408 -> refused(EtcdError.TIMEOUT);
+                case 200 -> completeWithMembers(response.text());
+                case 404 -> fail(EtcdError.MEMBER_NOT_FOUND);
+                case 408 -> fail(EtcdError.TIMEOUT);
                 case 412 ->
-                        refused(
+                        fail(
                                 response.text().contains(PromotionEndpoint.NOT_READY)
                                         ? EtcdError.LEARNER_NOT_READY
                                         : EtcdError.MEMBER_NOT_LEARNER);
@@ -115,7 +116,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
             }
         }
 
-        private void takeMembers(String text) {
+        private void completeWithMembers(String text) {
             try {
                 result.complete(MemberJson.readList(text));
             } catch (IllegalArgumentException e) {
@@ -123,16 +124,18 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
             }
         }
 
-        private void refused(EtcdError reason) {
+        private void fail(EtcdError reason) {
             result.completeExceptionally(RefusedException.of(reason));
         }
 
         private void retryOrTimeOut() {
-            if (deadlineNanos - clock.monotonicNanos() <= PAUSE_NANOS) {
-                refused(EtcdError.TIMEOUT);
+            if (deadlineNanos - clock.monotonicNanos() <= RETRY_PAUSE_NANOS) {
+                fail(EtcdError.TIMEOUT);
                 return;
             }
-            var _ = dialer.nextLoop().schedule(this::attempt, PAUSE_NANOS, TimeUnit.NANOSECONDS);
+            var _ =
+                    dialer.nextLoop()
+                            .schedule(this::attempt, RETRY_PAUSE_NANOS, TimeUnit.NANOSECONDS);
         }
     }
 }

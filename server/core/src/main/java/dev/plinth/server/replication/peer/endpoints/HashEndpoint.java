@@ -49,14 +49,14 @@ public final class HashEndpoint implements PeerRouter.Endpoint {
     @Override
     public RequestBody begin(PeerExchange exchange) {
         if (!exchange.method().equals("GET")) {
-            return RequestBody.ignored(() -> exchange.refuseMethod("GET"));
+            return RequestBody.discardThen(() -> exchange.refuseMethod("GET"));
         }
         String clusterId = MemberIds.text(member.clusterId());
         // A request without the header is accepted.
         if (!exchange.headers().get(PeerHeaders.CLUSTER, clusterId).equals(clusterId)) {
-            return RequestBody.ignored(() -> exchange.refuse(412, "cluster ID mismatch"));
+            return RequestBody.discardThen(() -> exchange.refuse(412, "cluster ID mismatch"));
         }
-        exchange.responseHeader(PeerHeaders.CLUSTER, clusterId);
+        exchange.setResponseHeader(PeerHeaders.CLUSTER, clusterId);
         return new WholeBody(
                 REQUEST_BYTES_MAX,
                 () -> exchange.refuse(400, "error reading body"),

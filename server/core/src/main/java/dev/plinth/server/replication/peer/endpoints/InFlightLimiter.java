@@ -5,87 +5,90 @@ import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits how many lease requests {@link LeaderLeases} has in flight to the leader. Each needs a
- * <em>place</em>, and the others wait for one in order. A call whose response is overdue may
- * <em>step aside</em>: it stays in flight, but gives its place to the next call. Thread-safe.
+ * Limits how many lease requests {@link LeaseForwarder} has in flight to the leader. Each needs a
+ * slot, and the others wait for one in order. A call whose response is overdue may release its slot
+ * to the next call, although it stays in flight. Thread-safe.
  */
 final class InFlightLimiter {
     /** A call that may have to wait. */
     interface Waiter {
         /**
-         * Tells the call that it has a place in this limiter now. This method must neither block
-         * nor call {@link InFlightLimiter#leave}.
+         * Tells the call that it has a slot now. This method must neither block nor call {@link
+         * InFlightLimiter#release}.
          */
         void admitted(InFlightLimiter limiter);
     }
 
     /**
-     * How many calls may step aside although no call was answered promptly. The calls that take
-     * their places find out whether the receiver is slow for all.
+     * How many overdue calls may be without a slot while the leader answers no call promptly. The
+     * calls that get their slots act as probes: they show whether the leader is slow for all calls.
      */
-    private static final int PROBES = 64;
+    private static final int OVERDUE_PROBES_MAX = 64;
 
     private final SequencedSet<Waiter> waiting = new LinkedHashSet<>();
-    private final int placesAside;
-    private int freePlaces;
-    private int callsAside;
+    private final int overdueCallsMax;
+    private int freeSlots;
+    private int overdueCallsWithoutSlot;
 
     /** How many calls were answered before they were overdue. */
     private long promptAnswers;
 
     /**
-     * @param placesAside how many more calls may be in flight after {@link Place#stepAside}
+     * @param overdueCallsMax how many calls may be in flight without a slot, after {@link
+     *     Slot#tryReleaseAsOverdue}
      */
-    InFlightLimiter(int places, int placesAside) {
-        this.freePlaces = places;
-        this.placesAside = placesAside;
+    InFlightLimiter(int slots, int overdueCallsMax) {
+        this.freeSlots = slots;
+        this.overdueCallsMax = overdueCallsMax;
     }
 
     /**
-     * Tracks a place that a call has already got from {@link #enter} or {@link Waiter#admitted}, so
-     * that the call can step aside. Creating this object takes no further place.
+     * Tracks a slot that a call has already got from {@link #acquireOrEnqueue} or {@link
+     * Waiter#admitted}, so that the call can release it early. Creating this object takes no
+     * further slot.
      */
-    final class Place {
+    final class Slot {
         // Guarded by the limiter's lock.
-        private boolean isAside;
+        private boolean isReleased;
         private boolean isEnded;
         private boolean isOverdue;
 
         /**
-         * The limiter's count of prompt answers when this call began, or last tried to step aside.
+         * The limiter's count of prompt answers when this call began, or last tried to release its
+         * slot.
          */
         private long promptAnswersSeen;
 
-        Place() {
+        Slot() {
             synchronized (InFlightLimiter.this) {
                 promptAnswersSeen = promptAnswers;
             }
         }
 
         /**
-         * Gives this place to the next call, unless too many calls have stepped aside already. If
-         * no call was answered promptly since the last try, the limit is only {@code PROBES}: more
-         * calls would not help a slow receiver.
+         * Marks the call as overdue, and gives its slot to the next call, unless too many overdue
+         * calls have done so already. If no call was answered promptly since the last try, the
+         * limit is only {@code OVERDUE_PROBES_MAX}: more calls would not help a slow leader.
          */
-        void stepAside() {
+        void tryReleaseAsOverdue() {
             synchronized (InFlightLimiter.this) {
                 boolean othersWerePrompt = promptAnswers != promptAnswersSeen;
                 promptAnswersSeen = promptAnswers;
                 isOverdue = true;
                 if (isEnded
-                        || isAside
-                        || callsAside == placesAside
-                        || (!othersWerePrompt && callsAside >= PROBES)) {
+                        || isReleased
+                        || overdueCallsWithoutSlot == overdueCallsMax
+                        || (!othersWerePrompt && overdueCallsWithoutSlot >= OVERDUE_PROBES_MAX)) {
                     return;
                 }
-                callsAside++;
-                isAside = true;
+                overdueCallsWithoutSlot++;
+                isReleased = true;
             }
-            leave();
+            release();
         }
 
-        /** Call this if the receiver has answered. */
-        void answered() {
+        /** Call this if the leader has answered. */
+        void onAnswered() {
             synchronized (InFlightLimiter.this) {
                 if (!isOverdue) {
                     promptAnswers++;
@@ -94,50 +97,50 @@ final class InFlightLimiter {
         }
 
         /**
-         * Ends the call, and gives its place back unless it has stepped aside. Call this instead of
-         * {@link #leave}.
+         * Ends the call, and releases its slot if it still has it. Call this instead of {@link
+         * #release}.
          */
-        void ended() {
+        void end() {
             synchronized (InFlightLimiter.this) {
                 isEnded = true;
-                if (isAside) {
-                    callsAside--;
+                if (isReleased) {
+                    overdueCallsWithoutSlot--;
                     return;
                 }
             }
-            leave();
+            release();
         }
     }
 
-    /** Takes a place. Returns false if the call waits for one. */
-    synchronized boolean enter(Waiter call) {
-        if (freePlaces == 0) {
+    /** Takes a slot. Returns false if the call has to wait for one. */
+    synchronized boolean acquireOrEnqueue(Waiter call) {
+        if (freeSlots == 0) {
             waiting.add(call);
             return false;
         }
-        freePlaces--;
+        freeSlots--;
         return true;
     }
 
     /**
      * Removes a call from the queue. If it has already been admitted, it must still call {@link
-     * #leave}.
+     * #release}.
      */
-    synchronized void forget(Waiter call) {
+    synchronized void cancelWait(Waiter call) {
         waiting.remove(call);
     }
 
-    /** Gives a place back. The first waiting call gets it, if there is one. */
-    void leave() {
-        Waiter next = takeWaiterOrFreePlace();
+    /** Gives a slot back. The first waiting call gets it, if there is one. */
+    void release() {
+        Waiter next = takeWaiterOrFreeSlot();
         if (next != null) {
             next.admitted(this);
         }
     }
 
-    private synchronized @Nullable Waiter takeWaiterOrFreePlace() {
+    private synchronized @Nullable Waiter takeWaiterOrFreeSlot() {
         if (waiting.isEmpty()) {
-            freePlaces++;
+            freeSlots++;
             return null;
         }
         return waiting.removeFirst();

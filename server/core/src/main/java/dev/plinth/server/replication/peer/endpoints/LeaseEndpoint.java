@@ -31,25 +31,21 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
     private static final String PROTOBUF = "application/protobuf";
 
     private final LocalMember member;
-    private final LeaseCalls own;
+    private final LeaseCalls localLeases;
 
-    /**
-     * @param member this member
-     * @param own this member's leases
-     */
-    public LeaseEndpoint(LocalMember member, LeaseCalls own) {
+    public LeaseEndpoint(LocalMember member, LeaseCalls localLeases) {
         this.member = member;
-        this.own = own;
+        this.localLeases = localLeases;
     }
 
     @Override
     public RequestBody begin(PeerExchange exchange) {
         boolean isRenewal = exchange.path().equals("/leases");
         if (!isRenewal && !exchange.path().equals("/leases/internal")) {
-            return RequestBody.ignored(() -> exchange.refuse(404, "404 page not found"));
+            return RequestBody.discardThen(() -> exchange.refuse(404, "404 page not found"));
         }
         if (!exchange.method().equals("POST")) {
-            return RequestBody.ignored(() -> exchange.refuse(405, "Method Not Allowed"));
+            return RequestBody.discardThen(() -> exchange.refuse(405, "Method Not Allowed"));
         }
         return new WholeBody(
                 REQUEST_BYTES_MAX,
@@ -75,7 +71,8 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                 exchange,
                 () -> {
                     var _ =
-                            own.renew(id)
+                            localLeases
+                                    .renew(id)
                                     .whenComplete((ttl, failure) -> {
                                         if (failure != null) {
                                             refuse(
@@ -100,7 +97,11 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                 exchange,
                 () -> {
                     var _ =
-                            own.timeToLive(id, request.getKeys(), found -> response(id, found))
+                            localLeases
+                                    .timeToLive(
+                                            id,
+                                            request.getKeys(),
+                                            found -> encodeTimeToLive(id, found))
                                     .whenComplete((body, failure) -> {
                                         if (failure != null) {
                                             refuse(
@@ -114,7 +115,7 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                 });
     }
 
-    private static byte[] response(long id, LeaseTimeToLive found) {
+    private static byte[] encodeTimeToLive(long id, LeaseTimeToLive found) {
         LeaseTimeToLiveResponse.Builder response =
                 LeaseTimeToLiveResponse.newBuilder()
                         .setHeader(ResponseHeader.getDefaultInstance())
@@ -159,7 +160,7 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
         if (reason.error() == EtcdError.LEASE_NOT_FOUND) {
             exchange.refuse(404, "lease not found");
         } else if (reason.error() == EtcdError.NOT_LEADER) {
-            exchange.refuse(otherStatus, LeaderLeases.NOT_PRIMARY);
+            exchange.refuse(otherStatus, LeaseForwarder.NOT_PRIMARY);
         } else {
             exchange.refuse(otherStatus, String.valueOf(reason.getMessage()));
         }

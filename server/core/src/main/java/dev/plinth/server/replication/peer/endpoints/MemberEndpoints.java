@@ -30,13 +30,13 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
 
     @Override
     public RequestBody begin(PeerExchange exchange) {
-        return RequestBody.ignored(() -> serve(exchange));
+        return RequestBody.discardThen(() -> serve(exchange));
     }
 
     private void serve(PeerExchange exchange) {
         switch (exchange.path()) {
             case "/members" -> {
-                exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
+                exchange.setResponseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
                 if (requireGet(exchange)) {
                     exchange.respond(
                             200, PeerExchange.JSON, MemberJson.writeList(member.members()));
@@ -48,7 +48,7 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
                 }
             }
             case "/downgrade/enabled" -> {
-                exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
+                exchange.setResponseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
                 if (requireGet(exchange)) {
                     serveDowngradeEnabled(exchange);
                 }
@@ -100,7 +100,7 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
      * Serves {@code /raft/probing}. {@link PeerRouter} calls this method directly, instead of
      * {@link #begin}.
      */
-    void probe(PeerExchange exchange) {
+    void serveProbe(PeerExchange exchange) {
         String now = Instant.ofEpochMilli(clock.wallMillis()).toString();
         exchange.respond(200, PeerExchange.TEXT, "{\"OK\":true,\"Now\":\"" + now + "\"}\n");
     }

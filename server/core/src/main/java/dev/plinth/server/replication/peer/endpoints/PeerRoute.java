@@ -7,9 +7,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * All paths of the peer port and who may use them. {@link PeerRouter} finds endpoints through this
- * table, so paths that are not in it do not work. {@code Route.with} names the flag that enables a
- * path. A {@code CONFIRMED} request only has an effect if the affected member confirms it at its
- * own URL.
+ * table, so paths that are not in it do not work. {@code Route.enabledBy} names the flag that
+ * enables a path. A {@code CONFIRMED} request only has an effect if the affected member confirms it
+ * at its own URL.
  */
 public enum PeerRoute {
     /** Single raft messages, one per request. */
@@ -49,17 +49,17 @@ public enum PeerRoute {
     /** Which replicas of keyspaces run here, lead, and have caught up. */
     REPLICAS(Route.to(Access.ANYBODY, "/plinth/replicas")),
     /** Whether this member wants to be repaired. */
-    REPAIR(Route.with("auto-repair", Access.ANYBODY, "/plinth/members/repair")),
+    REPAIR(Route.enabledBy("auto-repair", Access.ANYBODY, "/plinth/members/repair")),
     /** Lets a damaged member rejoin with a new id. */
-    REJOIN(Route.with("auto-repair", Access.CONFIRMED, "/plinth/members/rejoin")),
+    REJOIN(Route.enabledBy("auto-repair", Access.CONFIRMED, "/plinth/members/rejoin")),
     /** Makes a repaired member a voter again. */
-    VOTE(Route.with("auto-repair", Access.CONFIRMED, "/plinth/members/vote/*")),
+    VOTE(Route.enabledBy("auto-repair", Access.CONFIRMED, "/plinth/members/vote/*")),
     /**
      * The report of this member's autopilot, which does routine maintenance, for the other members.
      */
-    AUTOPILOT(Route.with("autopilot", Access.ANYBODY, "/plinth/autopilot")),
+    AUTOPILOT(Route.enabledBy("autopilot", Access.ANYBODY, "/plinth/autopilot")),
     /** This member's report as a pod of a StatefulSet, for the other members. */
-    POD(Route.with("stateful-set", Access.ANYBODY, "/plinth/pod"));
+    POD(Route.enabledBy("stateful-set", Access.ANYBODY, "/plinth/pod"));
 
     private static final List<PeerRoute> ALL = List.of(values());
 
@@ -77,9 +77,9 @@ public enum PeerRoute {
 
     /** The route for a request's path; null if there is none. */
     public static @Nullable PeerRoute of(String path) {
-        for (PeerRoute one : ALL) {
-            if (one.route.matches(path)) {
-                return one;
+        for (PeerRoute candidate : ALL) {
+            if (candidate.route.matches(path)) {
+                return candidate;
             }
         }
         return null;

@@ -23,7 +23,7 @@ public final class PeerRouter implements PeerRequests {
     }
 
     private final PeerIdentity self;
-    private final MessageFilter gate;
+    private final MessageFilter filter;
     private final RaftEndpoint pipeline;
     private final StreamEndpoint streams;
     private final SnapshotEndpoint snapshots;
@@ -32,8 +32,7 @@ public final class PeerRouter implements PeerRequests {
     private final @Nullable PromotionEndpoint promotions;
     private final @Nullable HashEndpoint hashes;
 
-    /** The endpoints of extensions. */
-    private final Map<PeerRoute, Endpoint> added = new EnumMap<>(PeerRoute.class);
+    private final Map<PeerRoute, Endpoint> extensionEndpoints = new EnumMap<>(PeerRoute.class);
 
     private final Log log;
 
@@ -54,7 +53,7 @@ public final class PeerRouter implements PeerRequests {
         PeerContext peerContext = transport.peerContext();
         this.self = peerContext.self();
         this.log = peerContext.log();
-        this.gate = transport.gate();
+        this.filter = transport.filter();
         this.pipeline = new RaftEndpoint(transport);
         this.streams = new StreamEndpoint(transport);
         this.snapshots = new SnapshotEndpoint(transport, snapshots);
@@ -66,7 +65,7 @@ public final class PeerRouter implements PeerRequests {
 
     /** Adds the endpoint of an extension. Call this before the first request. */
     public void add(PeerRoute route, Endpoint endpoint) {
-        added.put(route, endpoint);
+        extensionEndpoints.put(route, endpoint);
     }
 
     @Override
@@ -81,48 +80,48 @@ public final class PeerRouter implements PeerRequests {
             case PIPELINE -> beginRaft(pipeline, "POST", exchange);
             case SNAPSHOT -> beginRaft(snapshots, "POST", exchange);
             case STREAM -> beginRaft(streams, "GET", exchange);
-            case PROBING -> RequestBody.ignored(() -> members.probe(exchange));
+            case PROBING -> RequestBody.discardThen(() -> members.serveProbe(exchange));
             case MEMBERS, VERSION, DOWNGRADE -> members.begin(exchange);
             case LEASES, LEASES_INTERNAL -> begin(leases, exchange);
             case PROMOTE -> begin(promotions, exchange);
             case HASH -> begin(hashes, exchange);
             case KEYSPACES, STATE, CATALOG, REPLICAS, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
-                    begin(added.get(route), exchange);
+                    begin(extensionEndpoints.get(route), exchange);
             case null -> begin(/* endpoint= */ null, exchange);
         };
     }
 
     private static RequestBody begin(@Nullable Endpoint endpoint, PeerExchange exchange) {
         return endpoint == null
-                ? RequestBody.ignored(() -> exchange.refuse(404, PeerExchange.NO_SUCH_PATH))
+                ? RequestBody.discardThen(() -> exchange.refuse(404, PeerExchange.NO_SUCH_PATH))
                 : endpoint.begin(exchange);
     }
 
     /**
-     * Checks the method, and the sender's cluster and version, before a path that carries raft's
-     * messages.
+     * Begins a request for a path that carries raft's messages, after checking its method and the
+     * sender's cluster and version.
      */
     private RequestBody beginRaft(Endpoint endpoint, String method, PeerExchange exchange) {
         // After a lost connection, a GET asks how much of a snapshot has arrived.
-        boolean isNamedSnapshotTransfer =
+        boolean isResumableSnapshotTransfer =
                 endpoint.equals(snapshots) && exchange.headers().contains(PeerHeaders.TRANSFER);
         if (!exchange.method().equals(method)
-                && !(isNamedSnapshotTransfer && exchange.method().equals("GET"))) {
-            return RequestBody.ignored(() -> exchange.refuseMethod(method));
+                && !(isResumableSnapshotTransfer && exchange.method().equals("GET"))) {
+            return RequestBody.discardThen(() -> exchange.refuseMethod(method));
         }
-        exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(self.clusterId()));
+        exchange.setResponseHeader(PeerHeaders.CLUSTER, MemberIds.text(self.clusterId()));
         if (endpoint.equals(streams)) {
-            exchange.responseHeader(PeerHeaders.VERSION, self.release());
-            exchange.responseHeader(PeerHeaders.ACCESS, PeerHeaders.ACCESS_LEVEL);
+            exchange.setResponseHeader(PeerHeaders.VERSION, self.release());
+            exchange.setResponseHeader(PeerHeaders.ACCESS, PeerHeaders.ACCESS_LEVEL);
         }
-        String refusal = PeerHeaders.refusal(exchange.headers(), self, log);
+        String refusal = PeerHeaders.reasonToRefuse(exchange.headers(), self, log);
         if (refusal != null) {
-            return RequestBody.ignored(() -> exchange.refuse(412, refusal));
+            return RequestBody.discardThen(() -> exchange.refuse(412, refusal));
         }
         // Members that run etcd or Plinth up to 0.4.0 do not send the header ACCESS.
-        if (!exchange.headers().contains(PeerHeaders.ACCESS) && gate.refusesOlderMembers()) {
+        if (!exchange.headers().contains(PeerHeaders.ACCESS) && filter.refusesOlderMembers()) {
             // This text makes the sender log a warning.
-            return RequestBody.ignored(
+            return RequestBody.discardThen(
                     () -> exchange.refuse(412, PeerHeaders.INCOMPATIBLE_VERSION));
         }
         return endpoint.begin(exchange);

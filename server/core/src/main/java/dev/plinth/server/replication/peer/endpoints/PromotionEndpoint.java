@@ -15,8 +15,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves {@code POST /members/promote/ID}, which promotes a learner for a client of another member,
- * because only the leader can do that.
+ * Serves {@code POST /members/promote/ID}. Only the leader can promote a learner, so the other
+ * members forward their clients' requests here.
  */
 public final class PromotionEndpoint implements PeerRouter.Endpoint {
     static final String PREFIX = "/members/promote/";
@@ -50,7 +50,7 @@ public final class PromotionEndpoint implements PeerRouter.Endpoint {
 
     @Override
     public RequestBody begin(PeerExchange exchange) {
-        return RequestBody.ignored(() -> serve(exchange));
+        return RequestBody.discardThen(() -> serve(exchange));
     }
 
     private void serve(PeerExchange exchange) {
@@ -58,7 +58,7 @@ public final class PromotionEndpoint implements PeerRouter.Endpoint {
             exchange.refuseMethod("POST");
             return;
         }
-        exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
+        exchange.setResponseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
         String text = exchange.path().substring(PREFIX.length());
         long id;
         try {

@@ -30,9 +30,9 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
                 StreamDecoder.FRAME_BYTES_MAX,
                 () -> {
                     metricsOfSender(transport, exchange).failed();
-                    exchange.refuseAndClose(400, "error reading raft message");
+                    exchange.respondAndClose(400, "error reading raft message");
                 },
-                body -> received(exchange, body));
+                body -> handleBody(exchange, body));
     }
 
     /** Remembers the sender's URLs if it is not a known member, so that raft can respond. */
@@ -46,10 +46,10 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
     /** The metrics for the request's sender. Unknown senders share one set of metrics. */
     static ReceiveMetrics metricsOfSender(NettyPeerTransport transport, PeerExchange exchange) {
         Long sender = PeerHeaders.sender(exchange.headers());
-        return transport.received(sender == null ? 0 : sender);
+        return transport.receiveMetricsOf(sender == null ? 0 : sender);
     }
 
-    private void received(PeerExchange exchange, byte[] body) {
+    private void handleBody(PeerExchange exchange, byte[] body) {
         Message message;
         try {
             message = Message.decode(body, 0, body.length);
@@ -59,19 +59,19 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
             exchange.refuse(400, "error unmarshalling raft message");
             return;
         }
-        ReceiveMetrics senderMetrics = transport.received(message.from());
+        ReceiveMetrics senderMetrics = transport.receiveMetricsOf(message.from());
         senderMetrics.received(body.length);
-        // The callback runs when raft has taken the message, so that a sender can be slowed down.
-        // It is empty, because a sender of single messages needs no slowing down.
-        boolean isTaken =
-                transport.gate().admits(message)
+        // The callback runs when raft has taken the message, and is meant for backpressure. It is
+        // empty here, because a sender of single messages needs none.
+        boolean isAccepted =
+                transport.filter().admits(message)
                         && peerContext.receiver().receive(List.of(message), () -> {});
-        if (isTaken) {
-            exchange.done();
+        if (isAccepted) {
+            exchange.respondNoContent();
         } else {
             // Not 403, even if the filter refuses the message: a sender takes that to mean that it
             // was removed from the cluster, and stops. etcd responds with 500 too.
-            exchange.refuseAndClose(500, "error processing raft message");
+            exchange.respondAndClose(500, "error processing raft message");
         }
     }
 

@@ -31,7 +31,7 @@ public final class RemoteCluster {
      * @param clusterId its id
      * @param members its members
      */
-    public record Described(long clusterId, List<ClusterMember> members) {}
+    public record ClusterDescription(long clusterId, List<ClusterMember> members) {}
 
     /**
      * The versions that a member reports.
@@ -52,7 +52,7 @@ public final class RemoteCluster {
     }
 
     /** Returns the first description from any of the URLs; null if there is none. */
-    public @Nullable Described describe(List<String> urls, long timeoutNanos)
+    public @Nullable ClusterDescription describe(List<String> urls, long timeoutNanos)
             throws InterruptedException {
         for (String url : urls) {
             PeerHttp.Response response = get(url, "/members", timeoutNanos);
@@ -63,7 +63,7 @@ public final class RemoteCluster {
                 long clusterId = MemberIds.parse(response.headers().get(PeerHeaders.CLUSTER, ""));
                 List<ClusterMember> members = MemberJson.readList(response.text());
                 if (!members.isEmpty()) {
-                    return new Described(clusterId, members);
+                    return new ClusterDescription(clusterId, members);
                 }
             } catch (IllegalArgumentException _) {
                 // Invalid response; try the next URL.
@@ -138,9 +138,9 @@ public final class RemoteCluster {
                     JsonObject json = JsonParser.parseString(response.text()).getAsJsonObject();
                     return new MemberHash(
                             member.id(),
-                            number(json.getAsJsonObject("header"), "revision"),
-                            number(json, "hash"),
-                            number(json, "compact_revision"));
+                            numberOrZero(json.getAsJsonObject("header"), "revision"),
+                            numberOrZero(json, "hash"),
+                            numberOrZero(json, "compact_revision"));
                 }
             } catch (ExecutionException
                     | TimeoutException
@@ -155,7 +155,7 @@ public final class RemoteCluster {
         return null;
     }
 
-    private static long number(@Nullable JsonObject json, String name) {
+    private static long numberOrZero(@Nullable JsonObject json, String name) {
         return json == null || !json.has(name) ? 0 : json.get(name).getAsLong();
     }
 

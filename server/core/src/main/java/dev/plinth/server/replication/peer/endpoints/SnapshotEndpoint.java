@@ -43,15 +43,15 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
     private static final ByteBuf END = Unpooled.EMPTY_BUFFER;
 
     private final PeerContext peerContext;
-    private final MessageFilter gate;
+    private final MessageFilter filter;
     private final Function<PeerExchange, ReceiveMetrics> metricsOfSender;
     private final SnapshotSink sink;
-    private final SnapshotParts parts;
+    private final PartialSnapshots partialSnapshots;
 
     SnapshotEndpoint(NettyPeerTransport transport, SnapshotSink sink) {
         this(
                 transport.peerContext(),
-                transport.gate(),
+                transport.filter(),
                 sink,
                 exchange -> {
                     RaftEndpoint.noteSender(transport, exchange);
@@ -63,44 +63,44 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
      * Creates an endpoint without a {@link NettyPeerTransport}, as a keyspace needs it. The caller
      * checks the request's headers.
      */
-    public SnapshotEndpoint(PeerContext peerContext, MessageFilter gate, SnapshotSink sink) {
-        this(peerContext, gate, sink, _ -> peerContext.metrics().strangers());
+    public SnapshotEndpoint(PeerContext peerContext, MessageFilter filter, SnapshotSink sink) {
+        this(peerContext, filter, sink, _ -> peerContext.metrics().unknownSenders());
     }
 
     private SnapshotEndpoint(
             PeerContext peerContext,
-            MessageFilter gate,
+            MessageFilter filter,
             SnapshotSink sink,
             Function<PeerExchange, ReceiveMetrics> metricsOfSender) {
         this.peerContext = peerContext;
-        this.gate = gate;
+        this.filter = filter;
         this.metricsOfSender = metricsOfSender;
         this.sink = sink;
-        this.parts = new SnapshotParts(peerContext.snapshots().threads());
+        this.partialSnapshots = new PartialSnapshots(peerContext.snapshots().threads());
     }
 
     @Override
     public RequestBody begin(PeerExchange exchange) {
         if (exchange.method().equals("GET")) {
-            return RequestBody.ignored(() -> tellPart(exchange));
+            return RequestBody.discardThen(() -> respondWithProgress(exchange));
         }
         return new Reception(exchange);
     }
 
     /** Tells the sender how many bytes of an interrupted transfer have arrived. */
-    private void tellPart(PeerExchange exchange) {
+    private void respondWithProgress(PeerExchange exchange) {
         String transfer = exchange.headers().get(PeerHeaders.TRANSFER, "");
-        if (parts.closeIfArriving(transfer)) {
+        if (partialSnapshots.closeIfArriving(transfer)) {
             exchange.refuse(503, "still writing the received data");
             return;
         }
-        OptionalLong bytes = parts.bytes(transfer);
+        OptionalLong bytes = partialSnapshots.receivedBytes(transfer);
         if (bytes.isEmpty()) {
             exchange.refuse(404, "no part of this snapshot was received");
             return;
         }
-        exchange.responseHeader(PeerHeaders.OFFSET, Long.toString(bytes.getAsLong()));
-        exchange.done();
+        exchange.setResponseHeader(PeerHeaders.OFFSET, Long.toString(bytes.getAsLong()));
+        exchange.respondNoContent();
     }
 
     /** Receives the body of one POST request. */
@@ -110,9 +110,9 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         private final ReceiveMetrics senderMetrics;
 
         /** The sender's name for the transfer; null if the sender cannot resume. */
-        private final @Nullable String transfer;
+        private final @Nullable String transferName;
 
-        private final SplitFieldReader head = new SplitFieldReader(MESSAGE_BYTES_MAX);
+        private final SplitFieldReader messageReader = new SplitFieldReader(MESSAGE_BYTES_MAX);
         private boolean isLengthRead;
         private @Nullable Message message;
         private boolean isRefused;
@@ -134,7 +134,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
             this.exchange = exchange;
             this.channel = exchange.channel();
             this.senderMetrics = metricsOfSender.apply(exchange);
-            this.transfer = exchange.headers().get(PeerHeaders.TRANSFER);
+            this.transferName = exchange.headers().get(PeerHeaders.TRANSFER);
         }
 
         @Override
@@ -143,36 +143,36 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 return;
             }
             if (message == null) {
-                readHead(part);
+                readRaftMessage(part);
             }
             if (message != null && part.isReadable()) {
                 enqueue(part.readRetainedSlice(part.readableBytes()));
             }
         }
 
-        private void readHead(ByteBuf part) {
+        private void readRaftMessage(ByteBuf part) {
             try {
                 if (!isLengthRead) {
-                    if (!head.readNumber(part)) {
+                    if (!messageReader.readNumber(part)) {
                         return;
                     }
-                    head.beginPayload(head.number());
+                    messageReader.beginPayload(messageReader.takeNumber());
                     isLengthRead = true;
                 }
-                byte[] encoded = head.readPayload(part);
+                byte[] encoded = messageReader.readPayload(part);
                 if (encoded == null) {
                     return;
                 }
-                Message read = MessageDecoder.message(encoded);
-                if (read.type() != MessageType.SNAP || read.snapshot() == null) {
+                Message raftMessage = MessageDecoder.decodeMessage(encoded);
+                if (raftMessage.type() != MessageType.SNAP || raftMessage.snapshot() == null) {
                     refuse(400, "wrong raft message type");
                     return;
                 }
-                if (!prepareDatabase()) {
+                if (!beginOrResume()) {
                     refuse(409, "the previous part of this snapshot is missing");
                     return;
                 }
-                message = read;
+                message = raftMessage;
                 senderMetrics.received(encoded.length);
                 senderMetrics.snapshotBegun();
                 begunNanos = peerContext.clock().monotonicNanos();
@@ -182,20 +182,22 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         }
 
         /**
-         * If this body continues a database, takes over the part that was received before.
+         * If this request resumes an interrupted transfer, takes over the part of the database that
+         * was received before.
          *
          * @return false if there is no part that ends exactly where this body continues
          */
-        private boolean prepareDatabase() {
+        private boolean beginOrResume() {
             long offset;
             try {
                 offset = PeerHeaders.offset(exchange.headers());
             } catch (NumberFormatException _) {
                 return false;
             }
-            String name = transfer;
+            String name = transferName;
             if (offset > 0) {
-                SnapshotParts.Part part = name == null ? null : parts.take(name, offset);
+                PartialSnapshots.Part part =
+                        name == null ? null : partialSnapshots.take(name, offset);
                 if (part == null) {
                     return false;
                 }
@@ -203,7 +205,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 savedBytes = offset;
             }
             if (name != null) {
-                parts.begin(name, channel);
+                partialSnapshots.begin(name, channel);
             }
             return true;
         }
@@ -211,7 +213,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         private void refuse(int status, String text) {
             isRefused = true;
             senderMetrics.snapshotMalformed();
-            exchange.refuseAndClose(status, text);
+            exchange.respondAndClose(status, text);
         }
 
         @Override
@@ -265,9 +267,10 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
 
         private void writeWaiting() {
             try {
-                for (ByteBuf bytes = next(); bytes != null; bytes = next()) {
+                for (ByteBuf bytes = pollNextData(); bytes != null; bytes = pollNextData()) {
                     if (!bytes.isReadable()) {
-                        settle();
+                        // The empty buffer is END.
+                        finishReception();
                         return;
                     }
                     save(bytes);
@@ -288,7 +291,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         }
 
         /** The next data to write; null if none has arrived yet, empty at the end. */
-        private synchronized @Nullable ByteBuf next() {
+        private synchronized @Nullable ByteBuf pollNextData() {
             ByteBuf bytes = waiting.poll();
             if (bytes == null && (isEnded || isAborted)) {
                 return END;
@@ -309,17 +312,16 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
          * this when all data that will ever arrive is written. {@code isWriting} remains true, so
          * no other thread does this again.
          */
-        private void settle() throws IOException {
+        private void finishReception() throws IOException {
             boolean isComplete;
             synchronized (this) {
                 isComplete = isEnded && !isAborted;
             }
             if (isComplete) {
-                // keep() makes the file durable.
-                process(database().keep(snapshot()));
+                deliverAndRespond(database().persist(snapshot()));
             } else {
                 keepPartOrDiscard();
-                ended(/* isTaken= */ false);
+                recordEnd(/* isAccepted= */ false);
             }
         }
 
@@ -328,65 +330,69 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
          * name.
          */
         private void keepPartOrDiscard() {
-            IncomingDatabase open = database;
-            if (transfer == null || open == null) {
+            IncomingDatabase incoming = database;
+            if (transferName == null || incoming == null) {
                 discard();
             } else {
-                parts.keep(new SnapshotParts.Part(transfer, savedBytes, open), channel);
+                partialSnapshots.keep(
+                        new PartialSnapshots.Part(transferName, savedBytes, incoming), channel);
             }
         }
 
-        private void ended(boolean isTaken) {
-            if (transfer != null) {
-                parts.end(transfer, channel);
+        private void recordEnd(boolean isAccepted) {
+            if (transferName != null) {
+                partialSnapshots.end(transferName, channel);
             }
             if (message != null) {
                 long now = peerContext.clock().monotonicNanos();
-                senderMetrics.snapshotEnded(isTaken, now - begunNanos);
+                senderMetrics.snapshotEnded(isAccepted, now - begunNanos);
             }
         }
 
         /** Returns the file that receives the database, and creates it on the first call. */
         private IncomingDatabase database() throws IOException {
-            IncomingDatabase open = database;
-            if (open == null) {
-                open = sink.begin(snapshot().metadata());
-                database = open;
+            IncomingDatabase incoming = database;
+            if (incoming == null) {
+                incoming = sink.begin(snapshot().metadata());
+                database = incoming;
             }
-            return open;
+            return incoming;
         }
 
         private Snapshot snapshot() {
-            Message read = message;
-            Snapshot snapshot = read == null ? null : read.snapshot();
+            Message raftMessage = message;
+            Snapshot snapshot = raftMessage == null ? null : raftMessage.snapshot();
             if (snapshot == null) {
                 throw new IllegalStateException("received database content before its message");
             }
             return snapshot;
         }
 
-        private void process(Snapshot kept) {
-            Message read = message;
-            boolean isTaken = read != null && gate.admits(read) && passToRaft(read, kept);
-            ended(isTaken);
-            if (isTaken) {
-                exchange.done();
+        private void deliverAndRespond(Snapshot storedSnapshot) {
+            Message raftMessage = message;
+            boolean isAccepted =
+                    raftMessage != null
+                            && filter.admits(raftMessage)
+                            && passToRaft(raftMessage, storedSnapshot);
+            recordEnd(isAccepted);
+            if (isAccepted) {
+                exchange.respondNoContent();
             } else {
-                exchange.refuseAndClose(500, "failed to process raft message (message refused)");
+                exchange.respondAndClose(500, "failed to process raft message (message refused)");
             }
         }
 
-        private boolean passToRaft(Message read, Snapshot kept) {
-            Message complete = read.toBuilder().snapshot(kept).build();
+        private boolean passToRaft(Message raftMessage, Snapshot storedSnapshot) {
+            Message complete = raftMessage.toBuilder().snapshot(storedSnapshot).build();
             // The callback serves to slow down a sender of many messages. It is empty, because this
             // request has only one.
             return peerContext.receiver().receive(List.of(complete), () -> {});
         }
 
         private void discard() {
-            IncomingDatabase open = database;
-            if (open != null) {
-                open.discard();
+            IncomingDatabase incoming = database;
+            if (incoming != null) {
+                incoming.discard();
             }
         }
 
@@ -400,9 +406,9 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                     .log()
                     .warn("failed to save incoming database snapshot", "error", e.getMessage());
             discard();
-            ended(/* isTaken= */ false);
+            recordEnd(/* isAccepted= */ false);
             channel.config().setAutoRead(true);
-            exchange.refuseAndClose(500, "failed to save KV snapshot (" + e.getMessage() + ")");
+            exchange.respondAndClose(500, "failed to save KV snapshot (" + e.getMessage() + ")");
         }
     }
 }

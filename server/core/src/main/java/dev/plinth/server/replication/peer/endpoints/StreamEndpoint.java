@@ -11,8 +11,8 @@ import io.netty.channel.Channel;
 import io.netty.handler.timeout.IdleStateHandler;
 
 /**
- * Serves {@code GET /raft/stream/KIND/ID}, with which the member with this id opens a stream to
- * read from. This member then writes messages to it.
+ * Serves {@code GET /raft/stream/KIND/ID}. The peer with that ID sends this request to open a
+ * stream, on which this member then writes raft messages to it.
  */
 final class StreamEndpoint implements PeerRouter.Endpoint {
     private static final String PREFIX = "/raft/stream/";
@@ -27,7 +27,7 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
 
     @Override
     public RequestBody begin(PeerExchange exchange) {
-        return RequestBody.ignored(() -> serve(exchange));
+        return RequestBody.discardThen(() -> serve(exchange));
     }
 
     private void serve(PeerExchange exchange) {
@@ -49,7 +49,7 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
             exchange.refuse(404, "invalid from");
             return;
         }
-        if (transport.gate().isRemoved(from)) {
+        if (transport.filter().isRemoved(from)) {
             exchange.refuse(410, "removed member");
             return;
         }
@@ -66,9 +66,9 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
             return;
         }
         StreamKind wanted = kind;
-        // Do this after the current turn of the event loop. A member that was frozen finds a
-        // connection for every attempt of its peers, and all but the last one are already closed.
-        // The event loop notices that within this turn, so attach() skips them.
+        // Attach after the current turn of the event loop. When a frozen member resumes, it accepts
+        // one connection for each retry of a peer, and the peer has already closed all but the
+        // last. The event loop notices that within this turn, so attach() skips them.
         exchange.channel().eventLoop().execute(() -> attach(exchange, from, wanted));
     }
 

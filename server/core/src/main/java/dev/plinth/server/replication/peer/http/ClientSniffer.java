@@ -18,27 +18,27 @@ import org.jspecify.annotations.Nullable;
 final class ClientSniffer extends ChannelInboundHandlerAdapter {
     private static final String PREFACE_START = "PRI ";
 
-    private final Supplier<ListeningSocket.@Nullable Setup> clients;
+    private final Supplier<ListeningSocket.@Nullable ConnectionInitializer> clientSetup;
 
     /**
-     * @param clients returns the setup of a client's connection, or null while this port serves no
-     *     clients
+     * @param clientSetup returns the setup of a client's connection, or null while this port serves
+     *     no clients
      */
-    ClientSniffer(Supplier<ListeningSocket.@Nullable Setup> clients) {
-        this.clients = clients;
+    ClientSniffer(Supplier<ListeningSocket.@Nullable ConnectionInitializer> clientSetup) {
+        this.clientSetup = clientSetup;
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) throws IOException {
-        ListeningSocket.Setup setup =
-                message instanceof ByteBuf bytes && isPreface(bytes) ? clients.get() : null;
+        ListeningSocket.ConnectionInitializer setup =
+                message instanceof ByteBuf bytes && isPreface(bytes) ? clientSetup.get() : null;
         if (setup != null) {
             // Replace the HTTP/1.1 handlers, which all come after this one, with those for a
             // client.
             while (!equals(ctx.pipeline().last())) {
                 ctx.pipeline().removeLast();
             }
-            setup.begin(ctx.channel());
+            setup.initialize(ctx.channel());
         }
         ctx.fireChannelRead(message);
         if (!ctx.isRemoved()) {

@@ -21,25 +21,25 @@ public final class IdleConnections {
      */
     private static final long IDLE_SECONDS_MAX = 10;
 
-    private record Idle(PeerUrl url, Channel channel, Future<?> expiry) {}
+    private record IdleConnection(PeerUrl url, Channel channel, Future<?> expiry) {}
 
     /** The most recent first, so that the extra connections from a burst stay unused and expire. */
-    private final Deque<Idle> all = new ArrayDeque<>();
+    private final Deque<IdleConnection> connections = new ArrayDeque<>();
 
     synchronized void add(PeerUrl url, Channel channel) {
         Future<?> expiry =
                 channel.eventLoop()
                         .schedule(() -> expire(channel), IDLE_SECONDS_MAX, TimeUnit.SECONDS);
-        all.addFirst(new Idle(url, channel, expiry));
-        if (all.size() > CONNECTIONS_MAX) {
-            expire(all.getLast().channel());
+        connections.addFirst(new IdleConnection(url, channel, expiry));
+        if (connections.size() > CONNECTIONS_MAX) {
+            expire(connections.getLast().channel());
         }
     }
 
     /** Removes and returns an open connection to the URL; null if there is none. */
     synchronized @Nullable Channel take(PeerUrl url) {
-        for (var each = all.iterator(); each.hasNext(); ) {
-            Idle idle = each.next();
+        for (var each = connections.iterator(); each.hasNext(); ) {
+            IdleConnection idle = each.next();
             if (idle.url().equals(url)) {
                 each.remove();
                 idle.expiry().cancel(/* mayInterruptIfRunning= */ false);
@@ -58,7 +58,7 @@ public final class IdleConnections {
     }
 
     private synchronized void expire(Channel channel) {
-        if (all.removeIf(idle -> idle.channel().equals(channel))) {
+        if (connections.removeIf(idle -> idle.channel().equals(channel))) {
             var _ = channel.close();
         }
     }

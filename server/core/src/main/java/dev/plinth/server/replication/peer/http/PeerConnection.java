@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The Netty handler of a connection that the peer port has accepted. It passes each request to its
  * endpoint, and the body to the handler that the endpoint returns. If nothing arrives for too long,
- * the connection is closed, unless this member still has to respond to a request or is writing a
- * stream. It stops reading while the peer does not accept what was sent. Only for the event loop.
+ * it closes the connection, unless this member still has to respond to a request or is writing a
+ * stream. It stops reading while the channel is not writable. Only for the event loop.
  */
 public final class PeerConnection extends ChannelInboundHandlerAdapter {
     private final PeerRequests requests;
@@ -39,14 +39,14 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
                 throw new IOException("malformed request", object.decoderResult().cause());
             }
             if (part instanceof HttpRequest request) {
-                begin(context, request);
+                beginRequest(context, request);
             }
-            RequestBody open = body;
-            if (part instanceof HttpContent content && open != null) {
-                open.content(content.content());
+            RequestBody currentBody = body;
+            if (part instanceof HttpContent content && currentBody != null) {
+                currentBody.content(content.content());
                 if (part instanceof LastHttpContent) {
                     body = null;
-                    open.end();
+                    currentBody.end();
                 }
             }
         } finally {
@@ -54,7 +54,8 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void begin(ChannelHandlerContext context, HttpRequest request) throws IOException {
+    private void beginRequest(ChannelHandlerContext context, HttpRequest request)
+            throws IOException {
         if (isResponseOwed) {
             throw new IOException("a new request arrived before the previous one was answered");
         }
@@ -90,10 +91,10 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelInactive(ChannelHandlerContext context) throws Exception {
-        RequestBody open = body;
+        RequestBody currentBody = body;
         body = null;
-        if (open != null) {
-            open.aborted();
+        if (currentBody != null) {
+            currentBody.aborted();
         }
         super.channelInactive(context);
     }

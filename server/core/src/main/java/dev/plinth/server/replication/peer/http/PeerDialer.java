@@ -23,24 +23,24 @@ import org.jspecify.annotations.Nullable;
  * @param tls for https URLs; null if there are no TLS settings
  * @param timeouts when to close an idle stream
  * @param pathPrefix precedes the path of each request
- * @param shared one pool of idle connections for all {@link PeerHttp} objects on this dialer; null
- *     if each has its own
+ * @param sharedPool one pool of idle connections for all {@link PeerHttp} objects on this dialer;
+ *     null if each has its own
  */
 public record PeerDialer(
         EventLoopGroup group,
-        Way connector,
+        ConnectFunction connector,
         @Nullable ClientTls tls,
         PeerTimeouts timeouts,
         String pathPrefix,
-        @Nullable IdleConnections shared) {
+        @Nullable IdleConnections sharedPool) {
     private static final int LINE_BYTES_MAX = 4096;
     private static final int HEADER_BYTES_MAX = 64 << 10;
     private static final int CHUNK_BYTES_MAX = 64 << 10;
 
     /** Opens a connection, as {@link Connector#connect} does. */
-    public interface Way {
+    public interface ConnectFunction {
         Future<Channel> connect(
-                Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp);
+                Endpoint server, boolean isSecure, EventLoop loop, Sockets.Initializer setUp);
     }
 
     /** Creates a dialer without a path prefix and without a shared pool of connections. */
@@ -49,7 +49,13 @@ public record PeerDialer(
             Connector connector,
             @Nullable ClientTls tls,
             PeerTimeouts timeouts) {
-        this(group, connector::connect, tls, timeouts, /* pathPrefix= */ "", /* shared= */ null);
+        this(
+                group,
+                connector::connect,
+                tls,
+                timeouts,
+                /* pathPrefix= */ "",
+                /* sharedPool= */ null);
     }
 
     /** Creates a dialer for NIO event loops, with no proxy and with the default timeouts. */
@@ -67,16 +73,16 @@ public record PeerDialer(
                                 NioDomainSocketChannel.class,
                                 connectMillis,
                                 /* source= */ null),
-                        /* onBypass= */ null),
+                        /* onProxyBypass= */ null),
                 tls,
                 PeerTimeouts.DEFAULT);
     }
 
     /**
      * Returns a copy of this dialer with a pool of idle connections. All its users share that pool,
-     * as do the dialers that {@link #under} derives from it.
+     * as do the dialers that {@link #withPathPrefix} derives from it.
      */
-    public PeerDialer sharingConnections() {
+    public PeerDialer withSharedPool() {
         return new PeerDialer(group, connector, tls, timeouts, pathPrefix, new IdleConnections());
     }
 
@@ -84,8 +90,8 @@ public record PeerDialer(
      * Returns a copy of this dialer that puts a prefix before each path. A member that does not
      * serve the prefix counts as unreachable.
      */
-    public PeerDialer under(String prefix) {
-        return new PeerDialer(group, connector, tls, timeouts, prefix, shared);
+    public PeerDialer withPathPrefix(String prefix) {
+        return new PeerDialer(group, connector, tls, timeouts, prefix, sharedPool);
     }
 
     /** An event loop for the connections to a member. */

@@ -53,7 +53,7 @@ public final class PeerExchange {
     }
 
     /** Hides the start of the path from the next endpoint. Call this on the event loop. */
-    public void skipPath(int length) {
+    public void stripPathPrefix(int length) {
         path = path.substring(length);
     }
 
@@ -66,7 +66,7 @@ public final class PeerExchange {
     }
 
     /** Adds a header to the response to this request. */
-    public void responseHeader(String name, String value) {
+    public void setResponseHeader(String name, String value) {
         responseHeaders.put(name, value);
     }
 
@@ -80,22 +80,22 @@ public final class PeerExchange {
     }
 
     /** Responds with success and no body. */
-    public void done() {
+    public void respondNoContent() {
         send(204, /* type= */ "", new byte[0], HttpUtil.isKeepAlive(request));
     }
 
     /** Responds with an error in plain text. */
     public void refuse(int status, String text) {
-        responseHeader("X-Content-Type-Options", "nosniff");
+        setResponseHeader("X-Content-Type-Options", "nosniff");
         respond(status, TEXT, text + "\n");
     }
 
     /**
-     * Responds with an error and then closes the connection, which discards the rest of the peer's
+     * Responds in plain text and then closes the connection, which discards the rest of the peer's
      * data.
      */
-    public void refuseAndClose(int status, String text) {
-        responseHeader("X-Content-Type-Options", "nosniff");
+    public void respondAndClose(int status, String text) {
+        setResponseHeader("X-Content-Type-Options", "nosniff");
         send(
                 status,
                 TEXT,
@@ -105,7 +105,7 @@ public final class PeerExchange {
 
     /** Responds that the method is not allowed. */
     public void refuseMethod(String allowed) {
-        responseHeader(HttpHeaderNames.ALLOW.toString(), allowed);
+        setResponseHeader(HttpHeaderNames.ALLOW.toString(), allowed);
         refuse(405, "Method Not Allowed");
     }
 

@@ -30,8 +30,8 @@ public final class PeerHeaders {
     public static final String OFFSET = "X-Plinth-Snapshot-Offset";
 
     /**
-     * Says that the sender of a request or response gives its clients only the access that the
-     * cluster's keyspaces allow. etcd and Plinth up to 0.4.0 neither send nor read it.
+     * Says that the sender of a request or response enforces the cluster's rules on which clients
+     * may use which keyspace. etcd and Plinth up to 0.4.0 neither send nor read it.
      */
     public static final String ACCESS = "X-Plinth-Access";
 
@@ -42,7 +42,7 @@ public final class PeerHeaders {
     public static final String CLUSTER_MISMATCH = "cluster ID mismatch";
 
     /** The oldest cluster version that current releases support. */
-    private static final String OLDEST_CLUSTER = "3.0.0";
+    private static final String OLDEST_CLUSTER_VERSION = "3.0.0";
 
     /**
      * The version that is assumed if a version header is missing. It is older than all that we
@@ -53,16 +53,16 @@ public final class PeerHeaders {
     private PeerHeaders() {}
 
     /** Adds this member's identity to a request. */
-    public static void introduce(HttpHeaders headers, PeerIdentity self) {
+    public static void addIdentity(HttpHeaders headers, PeerIdentity self) {
         headers.set(FROM, MemberIds.text(self.memberId()));
         headers.set(VERSION, self.release());
-        headers.set(CLUSTER_VERSION_MIN, OLDEST_CLUSTER);
+        headers.set(CLUSTER_VERSION_MIN, OLDEST_CLUSTER_VERSION);
         headers.set(ACCESS, ACCESS_LEVEL);
         headers.set(CLUSTER, MemberIds.text(self.clusterId()));
         headers.set(
                 PEER_URLS,
                 self.peerUrls().get().stream()
-                        .filter(PeerHeaders::isValid)
+                        .filter(PeerHeaders::fitsInHeader)
                         .collect(Collectors.joining(",")));
     }
 
@@ -70,7 +70,7 @@ public final class PeerHeaders {
      * Whether a URL may appear in a header. Anybody with permission to change members can store a
      * URL with characters that a header cannot contain.
      */
-    private static boolean isValid(String url) {
+    private static boolean fitsInHeader(String url) {
         return url.chars().allMatch(c -> c > ' ' && c < 0x7f);
     }
 
@@ -78,18 +78,21 @@ public final class PeerHeaders {
      * Checks the sender's version and cluster ID. If the sender must be rejected, logs a warning
      * and returns etcd's text for the reason; otherwise returns null.
      */
-    public static @Nullable String refusal(HttpHeaders headers, PeerIdentity self, Log log) {
-        String theirs = headers.get(VERSION, ABSENT_VERSION);
+    public static @Nullable String reasonToRefuse(HttpHeaders headers, PeerIdentity self, Log log) {
+        String theirVersion = headers.get(VERSION, ABSENT_VERSION);
         String theirMin = headers.get(CLUSTER_VERSION_MIN, ABSENT_VERSION);
         try {
-            if (compareMinor(theirs, OLDEST_CLUSTER) < 0) {
-                return incompatible("remote version is too low", headers, theirs, self, log);
+            if (compareMajorMinor(theirVersion, OLDEST_CLUSTER_VERSION) < 0) {
+                return reportIncompatible(
+                        "remote version is too low", headers, theirVersion, self, log);
             }
-            if (compareMinor(theirMin, self.release()) > 0) {
-                return incompatible("local version is too low", headers, theirs, self, log);
+            if (compareMajorMinor(theirMin, self.release()) > 0) {
+                return reportIncompatible(
+                        "local version is too low", headers, theirVersion, self, log);
             }
         } catch (NumberFormatException e) {
-            return incompatible("remote version is malformed", headers, theirs, self, log);
+            return reportIncompatible(
+                    "remote version is malformed", headers, theirVersion, self, log);
         }
         String cluster = headers.get(CLUSTER, "");
         if (!cluster.equals(MemberIds.text(self.clusterId()))) {
@@ -106,15 +109,15 @@ public final class PeerHeaders {
         return null;
     }
 
-    private static String incompatible(
-            String reason, HttpHeaders headers, String theirs, PeerIdentity self, Log log) {
+    private static String reportIncompatible(
+            String reason, HttpHeaders headers, String theirVersion, PeerIdentity self, Log log) {
         log.warn(
                 "request version incompatibility",
                 "remote-peer-id",
                 headers.get(FROM, ""),
                 "error",
                 "%s: remote[%s]=%s, local=%s"
-                        .formatted(reason, headers.get(FROM, ""), theirs, self.release()));
+                        .formatted(reason, headers.get(FROM, ""), theirVersion, self.release()));
         return INCOMPATIBLE_VERSION;
     }
 
@@ -152,13 +155,16 @@ public final class PeerHeaders {
      * @throws NumberFormatException if one of them does not have three parts, or does not start
      *     with two numbers
      */
-    private static int compareMinor(String left, String right) {
-        String[] a = left.split("\\.", 3);
-        String[] b = right.split("\\.", 3);
-        if (a.length < 3 || b.length < 3) {
+    private static int compareMajorMinor(String left, String right) {
+        String[] leftParts = left.split("\\.", 3);
+        String[] rightParts = right.split("\\.", 3);
+        if (leftParts.length < 3 || rightParts.length < 3) {
             throw new NumberFormatException(left);
         }
-        int major = Integer.compare(Integer.parseInt(a[0]), Integer.parseInt(b[0]));
-        return major != 0 ? major : Integer.compare(Integer.parseInt(a[1]), Integer.parseInt(b[1]));
+        int major =
+                Integer.compare(Integer.parseInt(leftParts[0]), Integer.parseInt(rightParts[0]));
+        return major != 0
+                ? major
+                : Integer.compare(Integer.parseInt(leftParts[1]), Integer.parseInt(rightParts[1]));
     }
 }

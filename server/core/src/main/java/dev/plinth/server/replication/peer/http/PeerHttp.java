@@ -42,16 +42,16 @@ public final class PeerHttp {
     }
 
     private final PeerDialer dialer;
-    private final @Nullable IdleConnections idle;
+    private final @Nullable IdleConnections idlePool;
 
     /** Creates a client that sends each request once, on a new connection. */
     public PeerHttp(PeerDialer dialer) {
-        this(dialer, /* idle= */ null);
+        this(dialer, /* idlePool= */ null);
     }
 
-    private PeerHttp(PeerDialer dialer, @Nullable IdleConnections idle) {
+    private PeerHttp(PeerDialer dialer, @Nullable IdleConnections idlePool) {
         this.dialer = dialer;
-        this.idle = idle;
+        this.idlePool = idlePool;
     }
 
     /**
@@ -61,7 +61,7 @@ public final class PeerHttp {
      * out to be dead.
      */
     public static PeerHttp keepingConnections(PeerDialer dialer) {
-        IdleConnections shared = dialer.shared();
+        IdleConnections shared = dialer.sharedPool();
         return new PeerHttp(dialer, shared == null ? new IdleConnections() : shared);
     }
 
@@ -88,7 +88,7 @@ public final class PeerHttp {
             long timeoutNanos,
             int bytesMax) {
         return exchange(url, HttpMethod.GET, path, body, headers, bytesMax)
-                .start(timeoutNanos, /* moreNanos= */ () -> 0);
+                .start(timeoutNanos, /* extensionNanos= */ () -> 0);
     }
 
     /** Sends a POST request. */
@@ -99,15 +99,16 @@ public final class PeerHttp {
             Consumer<HttpHeaders> headers,
             long timeoutNanos,
             int bytesMax) {
-        return post(url, path, body, headers, timeoutNanos, /* moreNanos= */ () -> 0, bytesMax);
+        return post(
+                url, path, body, headers, timeoutNanos, /* extensionNanos= */ () -> 0, bytesMax);
     }
 
     /**
      * Sends a POST request whose timeout can be extended. If it went out on a kept connection, the
      * first extension also sends it on a new one, and the first response counts.
      *
-     * @param moreNanos is asked for the extension each time that the timeout is reached; 0 or less
-     *     ends the request
+     * @param extensionNanos is called whenever the timeout is reached, and returns how much longer
+     *     to wait; 0 or less ends the request
      */
     public CompletableFuture<Response> post(
             PeerUrl url,
@@ -115,10 +116,10 @@ public final class PeerHttp {
             ByteBuf body,
             Consumer<HttpHeaders> headers,
             long timeoutNanos,
-            LongSupplier moreNanos,
+            LongSupplier extensionNanos,
             int bytesMax) {
         return exchange(url, HttpMethod.POST, path, body, headers, bytesMax)
-                .start(timeoutNanos, moreNanos);
+                .start(timeoutNanos, extensionNanos);
     }
 
     private Exchange exchange(
@@ -132,7 +133,7 @@ public final class PeerHttp {
                 new DefaultFullHttpRequest(
                         HttpVersion.HTTP_1_1, method, dialer.pathPrefix() + path, body);
         request.headers().set(HttpHeaderNames.HOST, url.hostHeader());
-        HttpUtil.setKeepAlive(request, idle != null);
+        HttpUtil.setKeepAlive(request, idlePool != null);
         if (body.isReadable() || method.equals(HttpMethod.POST)) {
             request.headers().set(HttpHeaderNames.CONTENT_LENGTH, body.readableBytes());
         }
@@ -144,7 +145,7 @@ public final class PeerHttp {
      * Whether the member does not serve the dialer's path prefix at all. Callers would mistake such
      * a 404 for an answer of the endpoint, such as "lease not found".
      */
-    private boolean isOutsideOfPrefix(Response response) {
+    private boolean isPrefixNotServed(Response response) {
         return response.status() == 404
                 && !dialer.pathPrefix().isEmpty()
                 && response.text().equals(PeerExchange.NO_SUCH_PATH);
@@ -157,7 +158,7 @@ public final class PeerHttp {
         private final int bytesMax;
 
         /** The idle connection that the first attempt uses; null if there was none. */
-        private final @Nullable Channel kept;
+        private final @Nullable Channel reusedConnection;
 
         private final EventLoop loop;
         private final CompletableFuture<Response> result = new CompletableFuture<>();
@@ -167,63 +168,66 @@ public final class PeerHttp {
             this.url = url;
             this.request = request;
             this.bytesMax = bytesMax;
-            this.kept = idle == null ? null : idle.take(url);
-            this.loop = kept == null ? dialer.nextLoop() : kept.eventLoop();
+            this.reusedConnection = idlePool == null ? null : idlePool.take(url);
+            this.loop = reusedConnection == null ? dialer.nextLoop() : reusedConnection.eventLoop();
         }
 
         /**
          * Completes with the response, whatever its status. Fails with an {@link IOException} or a
          * {@link TimeoutException} if there is none.
          */
-        CompletableFuture<Response> start(long timeoutNanos, LongSupplier moreNanos) {
-            planTimeout(timeoutNanos, moreNanos);
+        CompletableFuture<Response> start(long timeoutNanos, LongSupplier extensionNanos) {
+            scheduleTimeout(timeoutNanos, extensionNanos);
             var _ = result.whenComplete((_, _) -> request.release());
             loop.execute(this::attempt);
             return result;
         }
 
-        private void planTimeout(long nanos, LongSupplier moreNanos) {
-            var timeout = loop.schedule(() -> timeOut(moreNanos), nanos, TimeUnit.NANOSECONDS);
+        private void scheduleTimeout(long nanos, LongSupplier extensionNanos) {
+            var timeout =
+                    loop.schedule(
+                            () -> extendOrTimeOut(extensionNanos), nanos, TimeUnit.NANOSECONDS);
             var _ = result.whenComplete((_, _) -> timeout.cancel(false));
         }
 
         private void attempt() {
             try {
-                if (kept == null) {
-                    connectOnce();
+                if (reusedConnection == null) {
+                    sendOnNewConnectionOnce();
                 } else {
-                    send(kept);
+                    send(reusedConnection);
                 }
             } catch (IllegalArgumentException invalidUrl) {
                 result.completeExceptionally(invalidUrl);
             }
         }
 
-        private void timeOut(LongSupplier moreNanos) {
-            long more = moreNanos.getAsLong();
+        private void extendOrTimeOut(LongSupplier extensionNanos) {
+            long more = extensionNanos.getAsLong();
             if (more > 0) {
-                planTimeout(more, moreNanos);
+                scheduleTimeout(more, extensionNanos);
                 // Try a new connection too, because a kept one that the network has lost looks just
                 // like a slow member.
-                connectOnce();
+                sendOnNewConnectionOnce();
                 return;
             }
-            if (idle != null) {
+            if (idlePool != null) {
                 // The other idle connections to this URL have probably gone silent too, and each
                 // would cost a timeout.
-                idle.closeAll(url);
+                idlePool.closeAll(url);
             }
             result.completeExceptionally(
                     new TimeoutException("no response from " + url + request.uri()));
         }
 
         /** Sends the request on a new connection, unless this exchange has already opened one. */
-        private void connectOnce() {
+        private void sendOnNewConnectionOnce() {
             if (hasDialed) {
                 return;
             }
             hasDialed = true;
-            var connecting = dialer.connect(url, loop, new CallingConnection(this::keep));
+            var connecting =
+                    dialer.connect(url, loop, new PeerHttpClientHandler(this::returnToPool));
             connecting.addListener(done -> {
                 if (done.isSuccess()) {
                     send(connecting.getNow());
@@ -234,8 +238,8 @@ public final class PeerHttp {
             var _ = result.whenComplete((_, _) -> connecting.cancel(false));
         }
 
-        private void keep(Channel connection) {
-            Objects.requireNonNull(idle).add(url, connection);
+        private void returnToPool(Channel connection) {
+            Objects.requireNonNull(idlePool).add(url, connection);
         }
 
         private void send(Channel connection) {
@@ -244,26 +248,25 @@ public final class PeerHttp {
                 return;
             }
             CompletableFuture<Response> attempt = new CompletableFuture<>();
-            CallingConnection.send(connection, request.retainedDuplicate(), bytesMax, attempt);
+            PeerHttpClientHandler.send(connection, request.retainedDuplicate(), bytesMax, attempt);
             var _ =
                     attempt.whenComplete(
-                            (response, failure) -> ended(connection, response, failure));
+                            (response, failure) -> onAttemptDone(connection, response, failure));
             var _ = result.whenComplete((_, _) -> attempt.cancel(false));
         }
 
-        private void ended(
+        private void onAttemptDone(
                 Channel connection, @Nullable Response response, @Nullable Throwable failure) {
-            // Unheard means that the connection ended before any part of the response arrived.
-            if (response != null && isOutsideOfPrefix(response)) {
+            if (response != null && isPrefixNotServed(response)) {
                 result.completeExceptionally(
                         new IOException(url + " does not serve " + dialer.pathPrefix()));
             } else if (failure == null) {
                 result.complete(response);
-            } else if (!(failure instanceof CallingConnection.Unheard)) {
+            } else if (!(failure instanceof PeerHttpClientHandler.NoResponseException)) {
                 result.completeExceptionally(failure);
-            } else if (connection.equals(kept) && !result.isDone()) {
+            } else if (connection.equals(reusedConnection) && !result.isDone()) {
                 // The member may have closed the idle connection just as we used it.
-                connectOnce();
+                sendOnNewConnectionOnce();
             } else {
                 result.completeExceptionally(Objects.requireNonNull(failure.getCause()));
             }

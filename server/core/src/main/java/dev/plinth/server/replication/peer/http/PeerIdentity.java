@@ -10,12 +10,12 @@ import java.util.function.Supplier;
  * @param memberId its id
  * @param clusterId its cluster's id
  * @param release the version that it announces, such as {@code 3.7.1}
- * @param form which release's encoding it uses for messages
+ * @param wireForm which release's encoding it uses for messages
  * @param peerUrls its URLs; they may change while it is running
  */
 public record PeerIdentity(
         long memberId,
         long clusterId,
         String release,
-        WireForm form,
+        WireForm wireForm,
         Supplier<List<String>> peerUrls) {}

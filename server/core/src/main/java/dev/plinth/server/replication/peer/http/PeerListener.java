@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.sockets.ListeningSocket;
-import dev.plinth.server.threads.FairReads;
+import dev.plinth.server.threads.FairRecvAllocator;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.bootstrap.ServerBootstrap;
@@ -44,8 +44,8 @@ public final class PeerListener implements AutoCloseable {
      * Starts listening.
      *
      * @param options options for the listening socket
-     * @param readNanos how long nothing must arrive on a connection before {@link PeerConnection}
-     *     may close it
+     * @param readTimeoutNanos how long a connection may be silent before {@link PeerConnection} may
+     *     close it
      * @param tls for accepted connections; null for plain HTTP
      * @throws IOException if the address cannot be bound
      */
@@ -54,16 +54,16 @@ public final class PeerListener implements AutoCloseable {
             EventLoopGroup group,
             Class<? extends ServerChannel> kind,
             Map<ChannelOption<Boolean>, Boolean> options,
-            long readNanos,
+            long readTimeoutNanos,
             @Nullable ServerTls tls,
             PeerRequests requests)
             throws IOException {
         return start(
                 bind(address, group, kind, options),
-                readNanos,
+                readTimeoutNanos,
                 tls,
                 requests,
-                /* clients= */ () -> null);
+                /* clientSetup= */ () -> null);
     }
 
     /**
@@ -90,29 +90,30 @@ public final class PeerListener implements AutoCloseable {
     /**
      * Starts accepting on a socket from {@link #bind}.
      *
-     * @param clients returns the setup for a gRPC client that connects to this port without TLS, or
-     *     null to refuse such clients
+     * @param clientSetup returns the setup for a gRPC client that connects to this port without
+     *     TLS, or null to refuse such clients
      */
     public static PeerListener start(
             ListeningSocket socket,
-            long readNanos,
+            long readTimeoutNanos,
             @Nullable ServerTls tls,
             PeerRequests requests,
-            Supplier<ListeningSocket.@Nullable Setup> clients) {
+            Supplier<ListeningSocket.@Nullable ConnectionInitializer> clientSetup) {
         ChannelGroup connections =
                 new DefaultChannelGroup(socket.channel().eventLoop(), /* stayClosed= */ true);
         // Limits each read, so that one connection cannot hold up the others on its event loop.
-        FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
-        socket.accept(connection -> {
+        FairRecvAllocator reads =
+                new FairRecvAllocator(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
+        socket.startAccepting(connection -> {
             connection.config().setRecvByteBufAllocator(reads);
             if (tls == null) {
-                connection.pipeline().addLast(new ClientSniffer(clients));
+                connection.pipeline().addLast(new ClientSniffer(clientSetup));
             }
             connection
                     .pipeline()
-                    .addLast(new IdleStateHandler(readNanos, 0, 0, TimeUnit.NANOSECONDS));
+                    .addLast(new IdleStateHandler(readTimeoutNanos, 0, 0, TimeUnit.NANOSECONDS));
             if (tls != null) {
-                tls.secure(connection);
+                tls.addTlsHandlers(connection);
             }
             connection
                     .pipeline()
@@ -138,7 +139,7 @@ public final class PeerListener implements AutoCloseable {
      * Stops accepting and ends the open connections, so that the other members reconnect. The
      * socket stays bound, for the next listener that is started on it.
      */
-    public void giveWay() {
+    public void pauseAndDisconnect() {
         socket.pause();
         connections.close().awaitUninterruptibly();
     }

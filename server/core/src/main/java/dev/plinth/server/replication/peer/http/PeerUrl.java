@@ -35,7 +35,8 @@ public record PeerUrl(
         String authority = slash < 0 ? rest : rest.substring(0, slash);
         String path = slash < 0 ? "" : rest.substring(slash);
         int separator = authority.lastIndexOf(':');
-        int port = separator > authority.lastIndexOf(']') ? port(authority, separator + 1) : -1;
+        int port =
+                separator > authority.lastIndexOf(']') ? parsePort(authority, separator + 1) : -1;
         String host = port < 0 ? authority : authority.substring(0, separator);
         if (host.startsWith("[") && host.endsWith("]")) {
             host = host.substring(1, host.length() - 1);
@@ -43,7 +44,7 @@ public record PeerUrl(
         return new PeerUrl(text, scheme, authority, host, port, path);
     }
 
-    private static int port(String authority, int from) {
+    private static int parsePort(String authority, int from) {
         try {
             int port = Integer.parseInt(authority, from, authority.length(), 10);
             return port <= PORT_MAX ? port : -1;

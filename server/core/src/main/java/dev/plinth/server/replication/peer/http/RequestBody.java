@@ -15,7 +15,7 @@ public interface RequestBody {
     default void aborted() {}
 
     /** Returns a receiver that discards the body, and runs the action when the body is complete. */
-    static RequestBody ignored(Runnable action) {
+    static RequestBody discardThen(Runnable action) {
         return new RequestBody() {
             @Override
             public void content(ByteBuf part) {}

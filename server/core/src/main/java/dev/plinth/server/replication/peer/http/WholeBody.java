@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 
-/** Collects a body up to a size limit. */
+/** Collects the body of an HTTP request in memory, up to a size limit. */
 public final class WholeBody implements RequestBody {
     /** Handles the complete body. */
     public interface Action {
@@ -12,19 +12,19 @@ public final class WholeBody implements RequestBody {
     }
 
     private final long bytesMax;
-    private final Runnable tooLarge;
+    private final Runnable onTooLarge;
     private final Action action;
     private final ByteArrayOutputStream body = new ByteArrayOutputStream();
     private boolean isTooLarge;
 
     /**
      * @param bytesMax largest body to accept
-     * @param tooLarge runs instead of the action if the body is larger
+     * @param onTooLarge runs instead of the action if the body is larger
      * @param action receives the complete body
      */
-    public WholeBody(long bytesMax, Runnable tooLarge, Action action) {
+    public WholeBody(long bytesMax, Runnable onTooLarge, Action action) {
         this.bytesMax = bytesMax;
-        this.tooLarge = tooLarge;
+        this.onTooLarge = onTooLarge;
         this.action = action;
     }
 
@@ -39,7 +39,7 @@ public final class WholeBody implements RequestBody {
     @Override
     public void end() throws IOException {
         if (isTooLarge) {
-            tooLarge.run();
+            onTooLarge.run();
         } else {
             action.run(body.toByteArray());
         }

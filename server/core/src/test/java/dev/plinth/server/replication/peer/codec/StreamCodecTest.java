@@ -174,7 +174,7 @@ class StreamCodecTest {
             kinds.add(kind);
             if (kind == AppendEncoder.WHOLE) {
                 in.skipBytes((int) in.readLong());
-            } else if (kind == AppendEncoder.FOLLOWING) {
+            } else if (kind == AppendEncoder.CONTINUATION) {
                 for (long left = in.readLong(); left > 0; left--) {
                     in.skipBytes((int) in.readLong());
                 }

@@ -56,8 +56,8 @@ final class ForwardedLeasesTest {
     private final FakeMember member = new FakeMember();
     private final Set<Channel> connections = ConcurrentHashMap.newKeySet();
     private final AtomicInteger answered = new AtomicInteger();
-    private final LeaderLeases leases =
-            new LeaderLeases(
+    private final LeaseForwarder leases =
+            new LeaseForwarder(
                     member,
                     new NoLeases(),
                     new PeerDialer(loop, NioSocketChannel.class, 60_000, null),
@@ -89,7 +89,7 @@ final class ForwardedLeasesTest {
                         new PeerRequests() {
                             @Override
                             public RequestBody route(PeerExchange exchange) {
-                                return RequestBody.ignored(() -> {
+                                return RequestBody.discardThen(() -> {
                                     if (answers.test(exchange.path())) {
                                         connections.add(exchange.channel());
                                         answered.incrementAndGet();

@@ -12,18 +12,18 @@ final class InFlightLimiterTest {
     private static final int PROBES = 64;
 
     private final InFlightLimiter window = new InFlightLimiter(PLACES, 1024);
-    private final List<InFlightLimiter.Place> inFlight = new ArrayList<>();
+    private final List<InFlightLimiter.Slot> inFlight = new ArrayList<>();
 
     InFlightLimiterTest() {
         for (int i = 0; i < 2000; i++) {
-            if (window.enter(_ -> inFlight.add(window.new Place()))) {
-                inFlight.add(window.new Place());
+            if (window.acquireOrEnqueue(_ -> inFlight.add(window.new Slot()))) {
+                inFlight.add(window.new Slot());
             }
         }
     }
 
     private void allAreOverdue() {
-        List.copyOf(inFlight).forEach(InFlightLimiter.Place::stepAside);
+        List.copyOf(inFlight).forEach(InFlightLimiter.Slot::tryReleaseAsOverdue);
     }
 
     @Test
@@ -43,8 +43,8 @@ final class InFlightLimiterTest {
         assertThat(inFlight.size()).isGreaterThanOrEqualTo(2 * PLACES);
     }
 
-    private static void answer(InFlightLimiter.Place place) {
-        place.answered();
-        place.ended();
+    private static void answer(InFlightLimiter.Slot place) {
+        place.onAnswered();
+        place.end();
     }
 }

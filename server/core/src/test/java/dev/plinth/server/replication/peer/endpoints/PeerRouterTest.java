@@ -10,7 +10,7 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
-import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.SnapshotTransferSettings;
 import dev.plinth.server.replication.peer.http.PeerConnection;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
@@ -122,7 +122,7 @@ class PeerRouterTest {
     void olderMembersAreRefusedOnlyWhileTheClusterSaysSo() {
         PeerRouter router = router();
         HttpHeaders current = new DefaultHttpHeaders();
-        PeerHeaders.introduce(current, new PeerIdentity(7, 2, "3.7.1", WireForm.V3_7, List::of));
+        PeerHeaders.addIdentity(current, new PeerIdentity(7, 2, "3.7.1", WireForm.V3_7, List::of));
         HttpHeaders older = current.copy().remove(PeerHeaders.ACCESS);
         String stream = "/raft/stream/message/7";
         String passed = "404 error sender not found\n";
@@ -181,7 +181,7 @@ class PeerRouterTest {
                         new PeerIdentity(1, 2, "3.7.1", WireForm.V3_7, List::of),
                         dialer,
                         new Deaf(),
-                        new SnapshotTransfers(
+                        new SnapshotTransferSettings(
                                 _ -> {
                                     throw new IOException("sends none");
                                 },

@@ -36,7 +36,7 @@ class RemoteClusterTest {
     private static final class Confused implements PeerRequests {
         @Override
         public RequestBody route(PeerExchange exchange) {
-            return RequestBody.ignored(() ->
+            return RequestBody.discardThen(() ->
                     exchange.respond(
                             200,
                             PeerExchange.JSON,

@@ -13,7 +13,7 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
-import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.SnapshotTransferSettings;
 import dev.plinth.server.replication.peer.http.PeerConnection;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
@@ -60,7 +60,7 @@ class SnapshotEndpointTest {
         }
 
         @Override
-        public Snapshot keep(Snapshot announced) {
+        public Snapshot persist(Snapshot announced) {
             throw new AssertionError("nothing was written");
         }
 
@@ -97,7 +97,7 @@ class SnapshotEndpointTest {
         EmbeddedChannel channel = new EmbeddedChannel(new PeerConnection(router()));
         var request =
                 new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.POST, "/raft/snapshot");
-        PeerHeaders.introduce(request.headers(), SELF);
+        PeerHeaders.addIdentity(request.headers(), SELF);
         channel.writeInbound(request, new DefaultHttpContent(head()));
         ByteBuf written = piece();
         ByteBuf waiting = piece();
@@ -138,7 +138,7 @@ class SnapshotEndpointTest {
                         SELF,
                         new PeerDialer(loops, NioSocketChannel.class, 1000, null),
                         new Deaf(),
-                        new SnapshotTransfers(
+                        new SnapshotTransferSettings(
                                 _ -> {
                                     throw new IOException("sends none");
                                 },

@@ -46,7 +46,7 @@ class PeerHttpTest {
             boolean isUsed = arrivals.contains(exchange.channel());
             arrivals.add(exchange.channel());
             String path = exchange.path();
-            return RequestBody.ignored(() -> {
+            return RequestBody.discardThen(() -> {
                 if (path.equals("/drop") || (path.equals("/drop-if-used") && isUsed)) {
                     var _ = exchange.channel().close();
                 } else if (path.equals("/refuse")) {

@@ -61,7 +61,7 @@ class PeerWaysTest {
         Connector connector =
                 new Connector(
                         new RouteResolver(variables, PeerWaysTest::find),
-                        Sockets.ofSelector(30_000),
+                        Sockets.forNio(30_000),
                         warnings::add);
         return new PeerDialer(loops, connector, null, PeerTimeouts.DEFAULT);
     }

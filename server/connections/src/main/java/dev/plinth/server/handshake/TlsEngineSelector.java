@@ -1,0 +1,105 @@
+package dev.plinth.server.handshake;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.util.concurrent.ScheduledFuture;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the TLS engine for an accepted connection whose client must show a certificate, and then
+ * replaces itself with the TLS handler. BoringSSL may refuse a good certificate, and only the next
+ * connection then gets the JDK's engine. gRPC clients and members connect again by themselves, but
+ * curl and browsers do not, so they get the JDK's engine at once. The ALPN protocols in the
+ * ClientHello tell these clients apart.
+ */
+public final class TlsEngineSelector extends ByteToMessageDecoder {
+    // A TLS record's header has its type in the first byte, and its length in the last two.
+    private static final int HEADER_BYTES = 5;
+    private static final int LENGTH_AT = 3;
+    private static final byte HANDSHAKE = 22;
+
+    /** The bytes, in octal, of an ALPN extension (type 16) whose only protocol is {@code h2}. */
+    private static final String ONLY_HTTP2 = "\0\20\0\5\0\3\2h2";
+
+    private final ReloadingTlsContext tlsContexts;
+    private final boolean isForPeers;
+    private final String host;
+    private final long handshakeTimeoutMillis;
+    private @Nullable ScheduledFuture<?> timeout;
+
+    /**
+     * Creates the handler for one accepted connection.
+     *
+     * @param tlsContexts provides the listener's TLS contexts
+     * @param isForPeers whether the listener is for other members instead of clients
+     * @param host the client's host, under which {@link EngineFallbacks} remembers its failures
+     * @param handshakeTimeoutMillis time limit for the whole handshake
+     */
+    public TlsEngineSelector(
+            ReloadingTlsContext tlsContexts,
+            boolean isForPeers,
+            String host,
+            long handshakeTimeoutMillis) {
+        this.host = host;
+        this.handshakeTimeoutMillis = handshakeTimeoutMillis;
+        this.tlsContexts = tlsContexts;
+        this.isForPeers = isForPeers;
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        timeout =
+                ctx.executor()
+                        .schedule(
+                                () -> {
+                                    var _ = ctx.close();
+                                },
+                                handshakeTimeoutMillis,
+                                TimeUnit.MILLISECONDS);
+    }
+
+    @Override
+    protected void handlerRemoved0(ChannelHandlerContext ctx) {
+        if (timeout != null) {
+            timeout.cancel(false);
+        }
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out)
+            throws SSLException {
+        int start = in.readerIndex();
+        // Wait for the whole first record, which has the ClientHello.
+        if (in.readableBytes() < HEADER_BYTES
+                || (in.getByte(start) == HANDSHAKE
+                        && in.readableBytes()
+                                < HEADER_BYTES + in.getUnsignedShort(start + LENGTH_AT))) {
+            return;
+        }
+        // curl and browsers offer http/1.1. gRPC clients offer only h2, or also grpc-exp.
+        boolean clientReconnects =
+                isForPeers
+                        ? !contains(in, "http/1.1")
+                        : contains(in, ONLY_HTTP2) || contains(in, "grpc-exp");
+        SslContext context =
+                clientReconnects ? tlsContexts.context(host) : tlsContexts.jdkContext();
+        SslHandler handler = context.newHandler(ctx.alloc());
+        long millisLeft = timeout == null ? 0 : timeout.getDelay(TimeUnit.MILLISECONDS);
+        handler.setHandshakeTimeoutMillis(Math.max(1, millisLeft));
+        ctx.pipeline().replace(this, /* newName= */ null, handler);
+    }
+
+    private static boolean contains(ByteBuf record, String text) {
+        ByteBuf wanted = Unpooled.wrappedBuffer(text.getBytes(StandardCharsets.ISO_8859_1));
+        return ByteBufUtil.indexOf(wanted, record) >= 0;
+    }
+}
