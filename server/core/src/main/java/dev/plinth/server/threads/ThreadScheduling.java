@@ -30,10 +30,10 @@ public final class ThreadScheduling {
     private static final String C2_THREAD = "C2 Compiler";
 
     /**
-     * The nice value of the threads that write files in the background. It leaves them a third of
-     * another thread's share.
+     * The nice value of the threads that do background work for keyspaces. It leaves them a third
+     * of another thread's share.
      */
-    private static final int WRITER_NICE = 5;
+    private static final int BACKGROUND_NICE = 5;
 
     // The time slices that threads ask Linux for. A thread with a shorter slice may preempt one
     // with a longer slice. The short slice is long enough for one round of an event loop, and is
@@ -56,9 +56,6 @@ public final class ThreadScheduling {
      */
     private static final List<String> LONG_SLICE_THREADS =
             List.of(C2_THREAD, "committer", "compactor", "wal-filler", "scrub", "backup-");
-
-    private static final List<String> BACKGROUND_WRITER_THREADS =
-            List.of("committer", "wal-filler");
 
     /**
      * The compilers that have their final priority. The compilers outlive a member that restarts
@@ -153,16 +150,13 @@ public final class ThreadScheduling {
     }
 
     /**
-     * Sets the time slices so that requests can preempt background work, and lowers the priority of
-     * the threads that write files. Use this only if the member has the process to itself.
+     * Sets the time slices so that requests can preempt background work. Use this only if the
+     * member has the process to itself.
      */
     public static void setSlices(Log log) {
         try {
             var _ = TimeSlices.set(SHORT_SLICE_THREADS, SHORT_SLICE_NANOS);
             var _ = TimeSlices.set(LONG_SLICE_THREADS, LONG_SLICE_NANOS);
-            for (String writer : BACKGROUND_WRITER_THREADS) {
-                var _ = ThreadPriorities.lower(writer, WRITER_NICE);
-            }
         } catch (IOException | RuntimeException e) {
             log.debug("did not set time slices", "error", String.valueOf(e.getMessage()));
         }
@@ -185,11 +179,12 @@ public final class ThreadScheduling {
     }
 
     /**
-     * Like {@link #withLongSlice}, and the thread also lowers its priority by {@link #WRITER_NICE}.
+     * Like {@link #withLongSlice}, and the thread also lowers its priority by {@link
+     * #BACKGROUND_NICE}.
      */
     public static Runnable inBackground(Runnable work) {
         return withLongSlice(() -> {
-            IS_LOWERED.set(ThreadPriorities.lowerOwn(WRITER_NICE));
+            IS_LOWERED.set(ThreadPriorities.lowerOwn(BACKGROUND_NICE));
             work.run();
         });
     }
