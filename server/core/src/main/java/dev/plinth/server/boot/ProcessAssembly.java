@@ -50,7 +50,6 @@ import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.PasswordFile;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.threads.ThreadPools;
-import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
@@ -232,18 +231,12 @@ final class ProcessAssembly {
             extensions.announced();
             warmUp.runAfterWait(() -> serveClients(rootBootstrap, clients, services, watchdog));
         });
-        // The operations of keyspaces count too, because they use the same heap and compilers.
+        // The operations of keyspaces count too, because they use the same heap.
         LongSupplier operations =
                 () -> core.recorder().operations().operationCount() + extensions.operationCount();
         OldGenerationMonitor.ofProcess(operations)
                 .ifPresent(monitor ->
                         timers.every(TimeUnit.SECONDS.toNanos(1), monitor::collectIfNeeded));
-        if (lifecycle.ownsProcess()) {
-            // Lower the priority of each JIT compiler once it has become idle.
-            ThreadScheduling.compilerIdleDetectors(operations, log)
-                    .forEach(compiler ->
-                            timers.repeatUntil(TimeUnit.SECONDS.toNanos(1), compiler::lowerIfIdle));
-        }
         var _ = member.loops().startAgent(timers);
 
         // Consensus stops after the client listeners, which first wait for the calls in progress.

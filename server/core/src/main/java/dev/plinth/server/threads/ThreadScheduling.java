@@ -5,9 +5,6 @@ import dev.plinth.walio.io.ThreadPriorities;
 import dev.plinth.walio.io.TimeSlices;
 import java.io.IOException;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.LongSupplier;
 
 /**
  * Tells the kernel which threads a request waits for, and which do work that can wait. It does so
@@ -21,7 +18,7 @@ public final class ThreadScheduling {
      */
     private static final int INITIAL_C2_NICE = 7;
 
-    // The compilers' final nice values, once no request waits for their work.
+    // The compilers' nice values in a process that warms up before a take-over.
     private static final int FINAL_C1_NICE = 10;
     private static final int FINAL_C2_NICE = 15;
 
@@ -57,12 +54,6 @@ public final class ThreadScheduling {
     private static final List<String> LONG_SLICE_THREADS =
             List.of(C2_THREAD, "committer", "compactor", "wal-filler", "scrub", "backup-");
 
-    /**
-     * The compilers that have their final priority. The compilers outlive a member that restarts
-     * within this process, and must not be lowered twice.
-     */
-    private static final Set<String> COMPILERS_AT_FINAL_PRIORITY = ConcurrentHashMap.newKeySet();
-
     private static final ThreadLocal<Boolean> IS_LOWERED = ThreadLocal.withInitial(() -> false);
 
     private ThreadScheduling() {}
@@ -77,46 +68,13 @@ public final class ThreadScheduling {
     }
 
     /**
-     * Returns a detector for each compiler, which lowers it to nice 10 or 15 once it is idle. Use
-     * this only if the member has the process to itself.
-     */
-    public static List<CompilerDeprioritizer> compilerIdleDetectors(
-            LongSupplier operations, Log log) {
-        // On one core, the launcher's JVM options delay compilations much longer, so an idle
-        // compiler may not have begun its work.
-        return Runtime.getRuntime().availableProcessors() == 1
-                ? List.of()
-                : List.of(
-                        idleDetector(C1_THREAD, operations, /* operationsMin= */ 1_000, log),
-                        idleDetector(C2_THREAD, operations, /* operationsMin= */ 10_000, log));
-    }
-
-    private static CompilerDeprioritizer idleDetector(
-            String name, LongSupplier operations, long operationsMin, Log log) {
-        return new CompilerDeprioritizer(
-                operations,
-                operationsMin,
-                () -> mayBeBusy(name),
-                () -> setFinalPriority(name, log));
-    }
-
-    /**
-     * Gives both compilers their final priorities now. This is for a new process that warms up
-     * before it takes over from an old one, whose clients need the cores meanwhile.
+     * Lowers the priorities of both compilers for good. Call this once, in a new process that warms
+     * up before it takes over from an old one, whose clients need the cores meanwhile.
      */
     public static void setFinalCompilerPriorities(Log log) {
-        setFinalPriority(C1_THREAD, log);
-        setFinalPriority(C2_THREAD, log);
-    }
-
-    private static void setFinalPriority(String compiler, Log log) {
-        if (COMPILERS_AT_FINAL_PRIORITY.add(compiler)) {
-            // For C2, lowerOptimizingCompiler has already added INITIAL_C2_NICE, so add only the
-            // rest.
-            int niceIncrement =
-                    compiler.equals(C1_THREAD) ? FINAL_C1_NICE : FINAL_C2_NICE - INITIAL_C2_NICE;
-            lowerCompilerPriority(compiler, niceIncrement, log);
-        }
+        lowerCompilerPriority(C1_THREAD, FINAL_C1_NICE, log);
+        // lowerOptimizingCompiler has already added INITIAL_C2_NICE.
+        lowerCompilerPriority(C2_THREAD, FINAL_C2_NICE - INITIAL_C2_NICE, log);
     }
 
     /** Whether the optimizing compiler has work; false if the system does not say. */
@@ -125,14 +83,6 @@ public final class ThreadScheduling {
             return ThreadPriorities.wantsCore(C2_THREAD);
         } catch (IOException _) {
             return false;
-        }
-    }
-
-    private static boolean mayBeBusy(String compiler) {
-        try {
-            return ThreadPriorities.wantsCore(compiler);
-        } catch (IOException _) {
-            return true;
         }
     }
 

@@ -90,11 +90,6 @@ public final class Lifecycle {
         this.onServing = onServing;
     }
 
-    /** Whether the member has the process to itself, and so may change the JVM's threads. */
-    public boolean ownsProcess() {
-        return haltEmbedded == null;
-    }
-
     /**
      * Whether the process has finished its warm-up. An embedded member has no warm-up, and counts
      * as warm.
