@@ -112,12 +112,16 @@ class TidyTest {
         assertThat(missing).isEmpty();
     }
 
-    /** The two exceptions export more classes than the limit, and exported classes never move. */
+    /**
+     * Exported classes never move. Raft and the client export more of them than the limit, and
+     * those of {@code walio.io} share its package-private access to the C library.
+     */
     @Test
     void packagesAreSmall() {
         Set<Path> exceptions =
                 Set.of(
                         top.resolve("raft/src/main/java/dev/plinth/raft"),
+                        top.resolve("walio/src/main/java/dev/plinth/walio/io"),
                         top.resolve("server/client/src/main/java/dev/plinth/client"));
         Map<Path, Long> classes =
                 java("/src/").stream()

@@ -20,9 +20,9 @@ public enum OptionalCall {
     SETPRIORITY(141, 140),
     /** Reads a thread's priority. */
     GETPRIORITY(140, 141),
-    /** Sets a thread's time slice. */
+    /** Sets a thread's time slice and scheduling policy. */
     SCHED_SETATTR(314, 274),
-    /** Reads a thread's time slice. */
+    /** Reads a thread's time slice and scheduling policy. */
     SCHED_GETATTR(315, 275),
     /** Finds the pages that are cached. */
     MINCORE(27, 232),

@@ -18,33 +18,35 @@ final class ProcessThreads {
      * @param id the kernel's thread id
      * @param stat the content of its {@code stat} file: {@code ID (NAME) FIELDS…}
      */
-    record NativeThread(int id, String stat) {}
+    record NativeThread(int id, String stat) {
+        boolean hasNamePrefix(List<String> prefixes) {
+            for (String prefix : prefixes) {
+                if (stat.startsWith(prefix, stat.indexOf('(') + 1)) {
+                    return true;
+                }
+            }
+            return false;
+        }
+    }
 
     private ProcessThreads() {}
 
-    /** The threads whose name starts with one of the prefixes. */
-    static List<NativeThread> withNamePrefix(List<String> prefixes) throws IOException {
+    static List<NativeThread> all() throws IOException {
         List<NativeThread> found = new ArrayList<>();
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(THREADS)) {
             for (Path thread : threads) {
-                String stat = readStat(thread);
-                if (hasNamePrefix(stat, prefixes)) {
-                    found.add(
-                            new NativeThread(
-                                    Integer.parseInt(thread.getFileName().toString()), stat));
-                }
+                int id = Integer.parseInt(thread.getFileName().toString());
+                found.add(new NativeThread(id, readStat(thread)));
             }
         }
         return found;
     }
 
-    private static boolean hasNamePrefix(String stat, List<String> prefixes) {
-        for (String prefix : prefixes) {
-            if (stat.startsWith(prefix, stat.indexOf('(') + 1)) {
-                return true;
-            }
-        }
-        return false;
+    /** The threads whose name starts with one of the prefixes. */
+    static List<NativeThread> withNamePrefix(List<String> prefixes) throws IOException {
+        List<NativeThread> found = all();
+        found.removeIf(thread -> !thread.hasNamePrefix(prefixes));
+        return found;
     }
 
     /** Reads a thread's {@code stat} file. Returns an empty string if the thread has just ended. */

@@ -1,11 +1,8 @@
 package dev.plinth.walio.io;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static dev.plinth.walio.io.SchedulingAttributes.CALLING_THREAD;
 
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
@@ -14,18 +11,10 @@ import java.util.List;
  * timer tick, which can be 4 ms away. Unlike a priority, a slice does not change a thread's share
  * of a busy core, so nobody starves. Setting it needs no privileges, and new threads inherit it.
  * Kernels before 6.12 ignore it.
+ *
+ * <p>A thread whose scheduling policy is not the default is left alone.
  */
 public final class TimeSlices {
-    // The size of the first version of struct sched_attr, and the offsets of two of its fields.
-    private static final int ATTRIBUTES_BYTES = 48;
-    private static final int POLICY_OFFSET = 4;
-    private static final int RUNTIME_OFFSET = 24;
-
-    private static final int SCHED_OTHER = 0;
-    private static final int CALLING_THREAD = 0;
-
-    private static final CFunction SYSCALL = CFunction.named("syscall");
-
     private TimeSlices() {}
 
     /**
@@ -39,55 +28,18 @@ public final class TimeSlices {
     public static int set(List<String> prefixes, long nanos) throws IOException {
         int changed = 0;
         for (ProcessThreads.NativeThread thread : ProcessThreads.withNamePrefix(prefixes)) {
-            changed += set(thread.id(), nanos) ? 1 : 0;
+            changed += SchedulingAttributes.setSlice(thread.id(), nanos) ? 1 : 0;
         }
         return changed;
     }
 
     /** Sets the slice of the calling platform thread. Returns false if that is not allowed. */
     public static boolean setOwn(long nanos) {
-        return set(CALLING_THREAD, nanos);
+        return SchedulingAttributes.setSlice(CALLING_THREAD, nanos);
     }
 
     /** The slice of the calling thread; 0 if the kernel does not say. */
     static long ownSliceNanos() {
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
-            return readAttributes(CALLING_THREAD, attributes)
-                    ? attributes.get(JAVA_LONG, RUNTIME_OFFSET)
-                    : 0;
-        }
-    }
-
-    private static boolean set(int thread, long nanos) {
-        try (Arena arena = Arena.ofConfined()) {
-            // Read the attributes first, because the call sets all of them, including the nice
-            // value. A thread with another scheduling policy is left alone: the operator has chosen
-            // that.
-            MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
-            if (!readAttributes(thread, attributes)
-                    || attributes.get(JAVA_INT, POLICY_OFFSET) != SCHED_OTHER) {
-                return false;
-            }
-            attributes.set(JAVA_LONG, RUNTIME_OFFSET, nanos);
-            return syscall(OptionalCall.SCHED_SETATTR, thread, attributes, /* sizeOrFlags= */ 0);
-        }
-    }
-
-    private static boolean readAttributes(int thread, MemorySegment attributes) {
-        return syscall(OptionalCall.SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
-    }
-
-    /**
-     * Makes a system call by its number, and returns whether it has succeeded. The number is needed
-     * because the C library has functions for these calls only since 2025.
-     */
-    private static boolean syscall(
-            OptionalCall call, long thread, MemorySegment attributes, long sizeOrFlags) {
-        // Skip the call if a seccomp filter might kill the process for it.
-        return call.isSurvivable()
-                && SYSCALL.callWithMemory(
-                                attributes, call.number, thread, attributes.address(), sizeOrFlags)
-                        == 0;
+        return SchedulingAttributes.sliceNanos(CALLING_THREAD);
     }
 }

@@ -30,6 +30,7 @@ import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.SinkLoggerFinder;
 import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.text.Secrets;
+import dev.plinth.walio.io.IdlePriority;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -125,16 +126,26 @@ final class ServerProcess {
         TakeOver takeOver = new TakeOver(config, environment, new SystemClock(), log);
         InheritedState inherited;
         try {
-            inherited =
-                    takeOver.run(() -> {
-                        warmUp.runToEnd(WARM_UP_LIMIT);
-                        DryRunStart.run(new SystemClock(), log);
-                    });
+            inherited = takeOver.run(() -> warmUpBesideOldProcess(warmUp));
         } catch (StartException e) {
             log.fatal("take-over: refused", "error", redactedMessage(e));
             return EXIT_FAILED;
         }
         return serve(config, extensions, warmUp, inherited, takeOver);
+    }
+
+    /** No client waits for this process yet, so it leaves the cores to the one that serves. */
+    private void warmUpBesideOldProcess(WarmUp warmUp) throws IOException {
+        if (warmUp.warmUpState().isWarm()) {
+            // The warm-up is turned off, so the take-over must be quick even on a busy machine.
+            DryRunStart.run(new SystemClock(), log);
+            return;
+        }
+        try (IdlePriority idle = IdlePriority.forAtMost(WARM_UP_LIMIT)) {
+            log.info("take-over: warming up", "idle-priority", idle.isPermitted());
+            warmUp.runToEnd(WARM_UP_LIMIT);
+            DryRunStart.run(new SystemClock(), log);
+        }
     }
 
     /**

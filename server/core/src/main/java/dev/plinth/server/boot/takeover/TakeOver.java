@@ -52,6 +52,12 @@ public final class TakeOver {
      */
     private static final long SERVING_WAIT_SECONDS = 2;
 
+    /** Warms up the new process. If it throws, the take-over is refused. */
+    @FunctionalInterface
+    public interface WarmUpStep {
+        void run() throws IOException;
+    }
+
     private final ServerConfig config;
     private final DataDir dir;
     private final String notifySocket;
@@ -97,7 +103,7 @@ public final class TakeOver {
      * @param warmUp runs if there is a process to replace, while that process still serves
      * @throws StartException if the take-over is refused, so that the old process keeps running
      */
-    public InheritedState run(Runnable warmUp) throws StartException {
+    public InheritedState run(WarmUpStep warmUp) throws StartException {
         try {
             lockDirectory();
             OtherProcess process;
