@@ -11,39 +11,54 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /**
  * Runs the whole process at idle priority ({@code SCHED_IDLE}) until this object is closed. Any
  * other thread of the same control group then takes the core at once, which no nice value ensures.
  *
- * <p>A busy machine gives such a process almost no CPU time, so it might never get to {@link
- * #close}. A timer thread therefore keeps its priority, and restores the others after a time limit.
+ * <p>A busy machine gives such a process almost no CPU time, so it could neither finish its work
+ * nor exit. A watchdog thread therefore keeps its priority. After each second in which the process
+ * has used less than a tenth of a core, it gives all threads their usual priority for the next
+ * second.
  *
  * <p>Linux lets a thread return from idle priority only with {@code CAP_SYS_NICE}, or if {@code
  * RLIMIT_NICE} allows its nice value. Otherwise this class changes nothing. Only one instance may
  * be open at a time.
  */
 public final class IdlePriority implements AutoCloseable {
-    private static final String TIMER_THREAD = "idle-priority";
+    private static final String WATCHDOG_THREAD = "idle-priority";
+    private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long CPU_NANOS_MIN = PERIOD_NANOS / 10;
 
-    /** The JVM's thread for signals keeps its priority too, so that SIGTERM works promptly. */
-    private static final List<String> NEVER_LOWERED = List.of(TIMER_THREAD, "Signal Dispatch");
+    /**
+     * The garbage collector's threads keep their priority too, because the watchdog waits for them.
+     */
+    private static final List<String> NEVER_LOWERED =
+            List.of(WATCHDOG_THREAD, "VM Thread", "GC Thread");
 
     private final CountDownLatch closed = new CountDownLatch(1);
 
     // Guarded by this object's lock.
     private boolean isPermitted;
+    private boolean isLowered;
 
     private IdlePriority() {}
 
-    /** Lowers the process's threads, and those that they start, for at most this long. */
-    public static IdlePriority forAtMost(Duration limit) {
+    /** Lowers the process's threads, and those that they start. */
+    public static IdlePriority begin() {
+        ProcessHandle process = ProcessHandle.current();
+        return begin(() -> process.info().totalCpuDuration().orElse(Duration.ZERO).toNanos());
+    }
+
+    /** Like {@link #begin()}. {@code cpuNanos} returns the CPU time that the process has used. */
+    static IdlePriority begin(LongSupplier cpuNanos) {
         IdlePriority priority = new IdlePriority();
         CompletableFuture<Void> begun = new CompletableFuture<>();
         Thread.ofPlatform()
                 .daemon()
-                .name(TIMER_THREAD)
-                .start(() -> priority.runTimer(limit, begun));
+                .name(WATCHDOG_THREAD)
+                .start(() -> priority.runWatchdog(cpuNanos, begun));
         begun.join();
         return priority;
     }
@@ -53,12 +68,19 @@ public final class IdlePriority implements AutoCloseable {
         return isPermitted;
     }
 
-    private void runTimer(Duration limit, CompletableFuture<Void> begun) {
+    private void runWatchdog(LongSupplier cpuNanos, CompletableFuture<Void> begun) {
         try {
+            long lastCpuNanos = cpuNanos.getAsLong();
             lowerIfReversible();
             begun.complete(null);
-            if (isPermitted() && !closed.await(limit.toNanos(), TimeUnit.NANOSECONDS)) {
-                restore();
+            while (isPermitted() && !closed.await(PERIOD_NANOS, TimeUnit.NANOSECONDS)) {
+                long usedNanos = cpuNanos.getAsLong() - lastCpuNanos;
+                lastCpuNanos += usedNanos;
+                if (usedNanos < CPU_NANOS_MIN) {
+                    restore();
+                } else {
+                    lower();
+                }
             }
         } catch (IOException | InterruptedException _) {
             // close() restores any thread that is still lowered, and reports a failure.
@@ -70,11 +92,16 @@ public final class IdlePriority implements AutoCloseable {
     private synchronized void lowerIfReversible() throws IOException {
         // Fail before any change if the threads cannot be listed.
         var _ = ProcessThreads.all();
-        // The timer thread tries the way back on itself, because nothing needs it if that fails.
+        // The watchdog tries to leave idle priority itself, because nothing needs it if that fails.
         isPermitted =
                 changePolicy(CALLING_THREAD, SCHED_OTHER, SCHED_IDLE)
                         && changePolicy(CALLING_THREAD, SCHED_IDLE, SCHED_OTHER);
-        if (isPermitted) {
+        lower();
+    }
+
+    private synchronized void lower() throws IOException {
+        if (isPermitted && !isLowered && closed.getCount() > 0) {
+            isLowered = true;
             changeAll(SCHED_OTHER, SCHED_IDLE);
         }
     }
@@ -82,6 +109,7 @@ public final class IdlePriority implements AutoCloseable {
     private synchronized void restore() throws IOException {
         if (isPermitted) {
             changeAll(SCHED_IDLE, SCHED_OTHER);
+            isLowered = false;
         }
     }
 

@@ -4,16 +4,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
-import java.time.Duration;
+import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Isolated;
 
 @Isolated("changes all threads of the process")
+@Timeout(300)
 class IdlePriorityTest {
-    private static final Duration LONG_LIMIT = Duration.ofMinutes(5);
-
     @Test
     void closingAlsoRestoresAThreadThatHasStartedMeanwhile() throws Exception {
         assumeTrue(ThreadPolicies.mayReturnFromIdle(), "needs CAP_SYS_NICE");
@@ -29,14 +33,15 @@ class IdlePriorityTest {
         assertThat(idleThreads()).isEmpty();
         try {
             List<String> lowered;
-            try (IdlePriority _ = IdlePriority.forAtMost(LONG_LIMIT)) {
+            AtomicLong cpuNanos = new AtomicLong();
+            try (IdlePriority _ = IdlePriority.begin(() -> cpuNanos.addAndGet(1_000_000_000))) {
                 late.start();
                 started.join();
                 lowered = idleThreads();
             }
             assertThat(lowered)
-                    .contains("late", "VM Thread")
-                    .doesNotContain("idle-priority", "Signal Dispatch");
+                    .contains("late", "Finalizer")
+                    .doesNotContain("idle-priority", "VM Thread");
             assertThat(idleThreads()).isEmpty();
         } finally {
             mayEnd.complete(null);
@@ -45,20 +50,27 @@ class IdlePriorityTest {
     }
 
     @Test
-    void theTimerRestoresAllThreadsAtTheLimit() throws Exception {
+    void aProcessThatGetsNoCpuTimeReturnsToItsUsualPriority() throws Exception {
         assumeTrue(ThreadPolicies.mayReturnFromIdle(), "needs CAP_SYS_NICE");
-        try (IdlePriority priority = IdlePriority.forAtMost(Duration.ZERO)) {
-            for (Thread thread : Thread.getAllStackTraces().keySet()) {
-                if (thread.getName().equals("idle-priority")) {
-                    thread.join();
-                }
-            }
-            assertThat(priority.isPermitted()).isTrue();
-            assertThat(idleThreads()).isEmpty();
+        // The watchdog reads the CPU time at its start, and then before each decision.
+        BlockingQueue<List<String>> idleAtEachRead = new LinkedBlockingQueue<>();
+        LongSupplier noCpuTime =
+                () -> {
+                    idleAtEachRead.add(idleThreads());
+                    return 0;
+                };
+        try (IdlePriority _ = IdlePriority.begin(noCpuTime)) {
+            assertThat(idleAtEachRead.take()).isEmpty();
+            assertThat(idleAtEachRead.take()).contains("Finalizer");
+            assertThat(idleAtEachRead.take()).isEmpty();
         }
     }
 
-    private static List<String> idleThreads() throws IOException {
-        return ThreadPolicies.idleThreads(ProcessHandle.current());
+    private static List<String> idleThreads() {
+        try {
+            return ThreadPolicies.idleThreads(ProcessHandle.current());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

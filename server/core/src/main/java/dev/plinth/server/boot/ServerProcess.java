@@ -137,11 +137,11 @@ final class ServerProcess {
     /** No client waits for this process yet, so it leaves the cores to the one that serves. */
     private void warmUpBesideOldProcess(WarmUp warmUp) throws IOException {
         if (warmUp.warmUpState().isWarm()) {
-            // The warm-up is turned off, so the take-over must be quick even on a busy machine.
+            // A flag or a limit has turned the warm-up off. The take-over should then be quick.
             DryRunStart.run(new SystemClock(), log);
             return;
         }
-        try (IdlePriority idle = IdlePriority.forAtMost(WARM_UP_LIMIT)) {
+        try (IdlePriority idle = IdlePriority.begin()) {
             log.info("take-over: warming up", "idle-priority", idle.isPermitted());
             warmUp.runToEnd(WARM_UP_LIMIT);
             DryRunStart.run(new SystemClock(), log);

@@ -17,23 +17,47 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(420)
 class TakeOverPriorityIT {
     @Test
-    void newProcessWarmsUpAtIdlePriorityAndServesAtTheUsualOne(@TempDir Path dir) throws Exception {
+    void newProcessLeavesIdlePriorityBeforeItServes(@TempDir Path dir) throws Exception {
         assumeTrue(ThreadPolicies.mayReturnFromIdle(), "needs CAP_SYS_NICE");
         try (ClusterNode node = ClusterNode.plinth("m", dir);
-                ServerProcess old =
-                        node.start(ClusterNode.cluster(List.of(node)), "new", List.of())
-                                .process()
-                                .awaitReady()) {
-            ServerProcess next =
-                    node.follow(node.startBeside("-D" + WarmUp.MILLICORES_PROPERTY + "=2000"));
-
+                ServerProcess old = start(node)) {
+            ServerProcess next = startTakeOver(node);
             next.awaitStartLine("\"idle-priority\":true");
-            assertThat(ThreadPolicies.idleThreads(next.handle())).contains("VM Thread");
-
             next.awaitStartLine("take-over: complete");
+
             assertThat(ThreadPolicies.idleThreads(next.handle())).isEmpty();
             assertThat(old.awaitExit()).isZero();
             assertThat(node.revision()).isOne();
         }
+    }
+
+    @Test
+    void processThatCouldNotLeaveIdlePriorityNeverEntersIt(@TempDir Path dir) throws Exception {
+        assumeTrue(ThreadPolicies.mayReturnFromIdle(), "needs CAP_SYS_NICE, to drop it");
+        List<String> unprivileged =
+                List.of(
+                        "prlimit",
+                        "--nice=0",
+                        "setpriv",
+                        "--bounding-set=-sys_nice",
+                        "--inh-caps=-sys_nice");
+        try (ClusterNode node = ClusterNode.plinthBy(unprivileged, "m", dir);
+                ServerProcess _ = start(node)) {
+            ServerProcess next = startTakeOver(node);
+            next.awaitStartLine("\"idle-priority\":false");
+
+            // The thread that has tried it may not have ended yet.
+            assertThat(ThreadPolicies.idleThreads(next.handle())).isSubsetOf("idle-priority");
+        }
+    }
+
+    private static ServerProcess start(ClusterNode node) {
+        return node.start(ClusterNode.cluster(List.of(node)), "new", List.of())
+                .process()
+                .awaitReady();
+    }
+
+    private static ServerProcess startTakeOver(ClusterNode node) {
+        return node.follow(node.startBeside("-D" + WarmUp.MILLICORES_PROPERTY + "=2000"));
     }
 }
