@@ -33,7 +33,7 @@ final class MemberKeyspaces implements AutoCloseable {
     private final RunningMember member;
     private final ClientPorts clients;
     private final MemberCatalog catalog;
-    private final KeyspacesPeerEndpoint paths = new KeyspacesPeerEndpoint();
+    private final KeyspacesPeerEndpoint peerEndpoint = new KeyspacesPeerEndpoint();
     private final MembershipEndpoint membership;
 
     /** Maintains a mark file that keeps older releases from starting on this data directory. */
@@ -91,7 +91,7 @@ final class MemberKeyspaces implements AutoCloseable {
 
     private void registerHandlers() {
         MemberContext context = member.opened().context();
-        member.serve(PeerRoute.KEYSPACES, paths);
+        member.serve(PeerRoute.KEYSPACES, peerEndpoint);
         member.serve(
                 PeerRoute.CATALOG, exchange -> HttpCatalogPeers.serve(controllerState(), exchange));
         KeyspaceAdmin admin =
@@ -221,7 +221,7 @@ final class MemberKeyspaces implements AutoCloseable {
                             clients,
                             catalog.events(),
                             controllerState(),
-                            paths,
+                            peerEndpoint,
                             membership);
             running = started;
         }

@@ -47,7 +47,8 @@ record RunningKeyspaces(
     private static final int FILE_TASKS_PER_CORE = 4;
 
     /**
-     * How long the member's stop waits for a new keyspace that is still being read from a snapshot.
+     * How long the member's stop waits for the file workers after it has interrupted them. One may
+     * still be reading a new keyspace from a snapshot.
      */
     private static final long STOP_SECONDS = 10;
 
@@ -56,14 +57,15 @@ record RunningKeyspaces(
             ClientPorts clients,
             ControllerEvents events,
             ControllerState state,
-            KeyspacesPeerEndpoint paths,
+            KeyspacesPeerEndpoint peerEndpoint,
             MembershipEndpoint membership)
             throws StartException {
         MemberContext context = member.opened().context();
         RunningParts parts = new RunningParts(context.log());
         try {
-            SharedNetwork network = SharedNetwork.start(member, paths);
+            SharedNetwork network = SharedNetwork.start(member, peerEndpoint);
             parts.onClose("links of keyspaces", network);
+            // Another member asks for our replica when one of its clients waits for that keyspace.
             network.onStartRequest(state::notePeerDemand);
             KeyspaceEngines engines =
                     new KeyspaceEngines(member.opened(), member.services().memory().quotas());
@@ -87,6 +89,8 @@ record RunningKeyspaces(
                                     context.log()));
             ClientFrontend frontend = ClientFrontend.open(member, clients, state);
             parts.onClose("ports of keyspaces", frontend);
+            // Lets the controller wait until the ports and open connections follow the current
+            // catalog. A review is the frontend's pass that updates them.
             state.setRoutingBarrier(frontend::requestReview);
             engines.reclaimWith(
                     new KeyspaceMemoryReclaimer(

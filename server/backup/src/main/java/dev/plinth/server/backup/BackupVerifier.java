@@ -17,13 +17,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks regularly that the backup's newest state can be restored with this member's encryption
- * key. A restore reads the newest full <em>copy</em> of the database, and the <em>deltas</em> with
- * the changes since. Each check lists only those objects, however long the retention is, and reads
- * two samples: the next part of the copy and the next delta.
+ * key, and uploads lost changes again. A restore reads the newest full <em>copy</em> of the
+ * database, and the <em>deltas</em> with the changes since. Each check lists only those objects,
+ * however long the retention is, and reads two samples: the next part of the copy and the next
+ * delta.
  *
- * <p>If changes are lost, it uploads them again from the <em>journal</em>, which keeps the latest
- * ones in memory. If the journal no longer has them, it asks for a new copy. One thread uses it,
- * for one {@link WriterSession}.
+ * <p>It takes the lost changes from the <em>journal</em>, which keeps the latest ones in memory. If
+ * the journal no longer has them, it asks for a new copy. One thread uses it, for one {@link
+ * WriterSession}.
  */
 final class BackupVerifier {
     /**
@@ -71,7 +72,7 @@ final class BackupVerifier {
         this.context = context;
     }
 
-    /** Makes the next step a check. */
+    /** Makes a check due now. */
     void checkSoon() {
         isDue = true;
     }
@@ -107,13 +108,14 @@ final class BackupVerifier {
     }
 
     /**
-     * Checks the target once. Returns false if it has learned or changed something that needs
-     * another check.
+     * Checks the target once. Returns true if the check is finished, whether or not the backup is
+     * intact. Returns false if another check must follow at once, because this one has found an
+     * unreadable object or attempted a repair.
      */
     private boolean check(Journal.Place uploaded) throws IOException {
         SegmentListing listing = new SegmentListing(archive);
         Segment own = listing.segment(session.segment);
-        session.requireLabel(own.label());
+        session.requireSegmentStillExists(own.label());
         BackupHistory history = listing.history(own);
         WriterSession.CheckResult result = findRestorableState(history, uploaded.moment());
         Copy copy = result.copy();
@@ -136,7 +138,11 @@ final class BackupVerifier {
         return !repair(result.restorableUpTo(), uploaded);
     }
 
-    /** Finds the newest usable copy, and how far the deltas after it lead without a gap. */
+    /**
+     * Finds the newest usable copy, and how far the deltas after it lead without a gap. As a side
+     * effect, it chooses the deltas that the check reads: for each copy whose deltas it follows, it
+     * resets {@link #inheritedDelta} and {@link #nextSample}, and {@link #noteIfUsable} sets them.
+     */
     private WriterSession.CheckResult findRestorableState(BackupHistory history, Moment uploaded)
             throws IOException {
         boolean isNewest = true;
@@ -188,6 +194,7 @@ final class BackupVerifier {
     private void storeAndWarnOfLoss(WriterSession.CheckResult result) {
         WriterSession.CheckResult before = session.lastCheck;
         session.lastCheck = result;
+        // At the first check, having no copy is no loss: a new backup has none yet.
         boolean wasIntact = before == null ? result.copy() != null : before.coversAllUploads();
         Copy copy = result.copy();
         Copy earlier = before == null ? null : before.copy();
@@ -216,8 +223,9 @@ final class BackupVerifier {
     }
 
     /**
-     * Uploads the next delta of the lost changes again. Returns false if the journal does not have
-     * them.
+     * Uploads the next delta of the lost changes again. Returns true if the upload was attempted;
+     * only the next check shows whether the gap is closed. Returns false if the journal does not
+     * have the changes.
      */
     private boolean repair(Moment reached, Journal.Place uploaded) throws IOException {
         Journal.Place from = journalPlaceForRepair(reached);
@@ -268,7 +276,7 @@ final class BackupVerifier {
         } catch (BadObjectException | WrongKeyException e) {
             // An object also seems bad if its volume has just been unmounted. This call throws in
             // that case, so that the object is not marked as unreadable.
-            session.requireLabel(archive);
+            session.requireSegmentStillExists(archive);
             context.log().warn("cannot read an object of the backup", "error", e.getMessage());
             unreadable.add(name);
             return false;

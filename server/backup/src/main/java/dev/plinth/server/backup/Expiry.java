@@ -89,7 +89,7 @@ final class Expiry {
     List<Names> plan(@Nullable Copy verifiedCopy, @Nullable CopyDraft copyInProgress)
             throws IOException {
         Segment own = listing.segment(session.segment);
-        session.requireLabel(own.label());
+        session.requireSegmentStillExists(own.label());
         List<Segment> managed = managedSegments(own);
         Set<Copy> kept = copiesToKeep(managed, own);
         if (verifiedCopy != null) {

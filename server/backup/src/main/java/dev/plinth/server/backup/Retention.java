@@ -90,7 +90,7 @@ final class Retention {
         if (!names.isEmpty()) {
             // Check that this is still the same target. A plan is wrong if the target's volume was
             // mounted or unmounted while it was made.
-            session.requireLabel(archive);
+            session.requireSegmentStillExists(archive);
         }
         for (String name : names) {
             archive.delete(name);

@@ -213,7 +213,7 @@ final class Uploader {
             return false;
         }
         if (context.pace().checksEachUpload()) {
-            current.requireLabel(archive);
+            current.requireSegmentStillExists(archive);
         }
         current.uploadedUpTo = written.end();
         current.deltaCount.incrementAndGet();

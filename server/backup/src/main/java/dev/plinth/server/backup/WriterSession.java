@@ -74,9 +74,9 @@ final class WriterSession {
     }
 
     /** Reads the segment's label. Fails, and ends the session, unless the target still has it. */
-    void requireLabel(Archive archive) throws IOException {
+    void requireSegmentStillExists(Archive archive) throws IOException {
         try {
-            requireLabel(archive.label(segment));
+            requireSegmentStillExists(archive.label(segment));
         } catch (BadObjectException e) {
             isSegmentLost = true;
             throw e;
@@ -84,7 +84,7 @@ final class WriterSession {
     }
 
     /** Fails, and ends the session, unless a label that was just read is this segment's. */
-    void requireLabel(@Nullable SegmentLabel found) throws IOException {
+    void requireSegmentStillExists(@Nullable SegmentLabel found) throws IOException {
         if (!label.equals(found)) {
             isSegmentLost = true;
             throw new IOException(missingLabelMessage());

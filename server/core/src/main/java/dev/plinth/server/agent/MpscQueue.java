@@ -132,8 +132,8 @@ public final class MpscQueue<T> {
     }
 
     /**
-     * Whether the queue was empty a moment ago. Any thread. While the consumer is taking an
-     * element, other threads may not see the next one, so the consumer must check again afterwards.
+     * Whether the queue was empty a moment ago. Any thread. On another thread, this can wrongly
+     * return true during a poll. So the consumer must check again itself before it goes idle.
      */
     public boolean isEmpty() {
         return elementAt(consumed.get()) == null;

@@ -48,14 +48,14 @@ record GroupPlanner(
      */
     @Nullable GroupChange nextChange(
             LongPredicate works, LongPredicate isCold, long successorSeed) {
-        LongPredicate isReliable = id -> id == leaderId || (works.test(id) && !isReplaced(id));
+        LongPredicate isWorking = id -> id == leaderId || (works.test(id) && !isReplaced(id));
         for (GroupChange change : wantedChanges()) {
-            if (isSafe(change, isReliable)) {
+            if (isSafe(change, isWorking)) {
                 return change;
             }
         }
         List<Long> staying =
-                voters().stream().filter(id -> isReliable.test(id) && !mustBeRemoved(id)).toList();
+                voters().stream().filter(id -> isWorking.test(id) && !mustBeRemoved(id)).toList();
         List<Long> warm = staying.stream().filter(id -> !isCold.test(id)).toList();
         List<Long> successors = warm.isEmpty() ? staying : warm;
         return mustBeRemoved(leaderId) && !successors.isEmpty()
@@ -116,13 +116,13 @@ record GroupPlanner(
                 .allMatch(other -> Collections.disjoint(other.peerUrls(), member.peerUrls()));
     }
 
-    private boolean isSafe(GroupChange change, LongPredicate isReliable) {
+    private boolean isSafe(GroupChange change, LongPredicate isWorking) {
         return switch (change) {
             case GroupChange.Remove(long id) ->
-                    new ReplicaRemovalRules(voters(), isReliable).mayRemove(id);
+                    new ReplicaRemovalRules(voters(), isWorking).mayRemove(id);
             case GroupChange.Promote(long id) ->
-                    Quorum.isMajority(voters(), isReliable) && isReliable.test(id);
-            default -> Quorum.isMajority(voters(), isReliable);
+                    Quorum.isMajority(voters(), isWorking) && isWorking.test(id);
+            default -> Quorum.isMajority(voters(), isWorking);
         };
     }
 

@@ -43,7 +43,7 @@ record PreconditionRules(
                     leader.view().voters(),
                     // A leaving replica may be gone in a moment.
                     id ->
-                            isAvailable(leader, id, absent)
+                            isWorking(leader, id, absent)
                                     && !isOnAny(id, catalog.leavingMembers()))) {
                 losingMajority.add(keyspace);
             }
@@ -70,7 +70,7 @@ record PreconditionRules(
             }
             ReplicaRemovalRules rules =
                     new ReplicaRemovalRules(
-                            leader.view().voters(), id -> isAvailable(leader, id, absent));
+                            leader.view().voters(), id -> isWorking(leader, id, absent));
             if (!rules.mayRemoveMember(memberId)) {
                 losingMajority.add(keyspace);
             }
@@ -164,7 +164,7 @@ record PreconditionRules(
                 });
     }
 
-    private boolean isAvailable(MembershipSurvey.Leader leader, long replicaId, Set<Long> absent) {
+    private boolean isWorking(MembershipSurvey.Leader leader, long replicaId, Set<Long> absent) {
         return survey.hasCaughtUp(leader, replicaId) && !isOnAny(replicaId, absent);
     }
 

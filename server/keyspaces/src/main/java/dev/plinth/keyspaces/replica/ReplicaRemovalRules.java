@@ -8,8 +8,12 @@ import java.util.function.LongPredicate;
 /**
  * Decides whether a keyspace's group keeps enough working voters if a replica is removed or stops.
  * The check before a member's removal uses these rules, and so do the leaders that then remove its
- * replicas, so the two agree. Callers may add conditions of their own. {@code GroupPlanner} decides
- * which replicas should go.
+ * replicas. The two apply the same rule only to voters: a learner's removal may always begin, but
+ * its leader waits for a working majority. Callers may add conditions of their own. {@code
+ * GroupPlanner} decides which replicas should go.
+ *
+ * <p>A new rule for removals belongs in {@link #mayRemove}, not in {@link Quorum}, which the
+ * steward shares. The text of the refusal is in {@code PreconditionRules.objectionToRemoval}.
  *
  * @param voters the replica IDs of the group's voters
  * @param isWorking tests whether a replica counts as working. Each caller has its own evidence for
@@ -17,8 +21,9 @@ import java.util.function.LongPredicate;
  */
 public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate isWorking) {
     /**
-     * Whether the group's leader may remove a voter or a learner now. Here, a working replica is
-     * one that has just stored an entry from that leader.
+     * Whether the group's leader may remove a voter or a learner now. The leader first plans with
+     * all reachable replicas as working, to see whether a probe is worth waking the group. For the
+     * decision, a working replica must also have just stored an entry from that leader.
      */
     public boolean mayRemove(long replicaId) {
         return voters.contains(replicaId)

@@ -24,6 +24,16 @@ class ReplicaRemovalRulesTest {
     }
 
     @Test
+    void anyOfFiveVotersMayGoIfFourWork() {
+        ReplicaRemovalRules rules = group(5, 1L, 2L, 3L, 4L);
+        assertThat(rules.mayRemove(5)).isTrue();
+        // Three working voters remain, which is a majority both of four and of five.
+        assertThat(rules.mayRemove(4)).isTrue();
+        assertThat(rules.mayRemoveMember(4)).isTrue();
+        assertThat(rules.isDispensable(4)).isTrue();
+    }
+
+    @Test
     void voterHelpsToCommitItsRemovalButNotAfterItHasGivenUp() {
         assertThat(group(2, 1L, 2L).mayRemove(2)).isTrue();
         assertThat(group(2, 1L).mayRemove(2)).isFalse();

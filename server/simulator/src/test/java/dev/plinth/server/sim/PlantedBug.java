@@ -289,7 +289,7 @@ public enum PlantedBug {
                     withSecondArgumentFor("lastReachable")),
             in(
                     "dev.plinth.server.backup.WriterSession",
-                    "requireLabel",
+                    "requireSegmentStillExists",
                     atStart(CodeBuilder::return_))),
 
     /** A leader builds on a copy that was made with another key. */

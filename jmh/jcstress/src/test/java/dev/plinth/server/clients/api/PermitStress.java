@@ -41,7 +41,7 @@ public class PermitStress {
     /** The end of the call. */
     @Actor
     public void end() {
-        received.end();
+        received.releaseAll();
         call.permit().close();
     }
 

@@ -96,6 +96,7 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             }
         }
         // A damaged delta is only a problem if the usable deltas do not cover its changes.
+        // after() is the delta's exclusive start: the moment before its first change.
         for (ClippedDelta clipped : damaged) {
             if (usable.lastReachable(clipped.delta().after()).index() < clipped.last().index()) {
                 problems.add(Objects.requireNonNull(check.damaged().get(clipped.delta().name())));
@@ -156,12 +157,14 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
     private static void findGaps(
             BackupHistory history, List<Copy> copies, Coverage deltas, List<String> problems)
             throws IOException {
+        // The search for gaps ends at `to`, the latest moment that the history is known to reach:
+        // the end of the listed deltas or of the newest copy, or the start of the last segment.
         // Do not use the history's end, because it may have moved on since the deltas were listed.
         Moment to = deltas.endOrAtLeast(copies.getLast().end());
         SegmentLabel label = history.lastSegment().label();
         to = label != null && label.start().index() > to.index() ? label.start() : to;
         for (Coverage.Period gap : deltas.gaps(copies.getFirst().start(), to)) {
-            if (!hasExpired(history, gap)) {
+            if (!isCausedByExpiry(history, gap)) {
                 problems.add(
                         "%s lacks the changes from %s to %s"
                                 .formatted(history.name(), gap.after(), gap.last()));
@@ -170,11 +173,13 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
     }
 
     /**
-     * Whether a gap comes from normal expiry: it only spans a segment's changes before its oldest
-     * copy. Expiry leaves such a gap if it keeps the preceding segment. That happens if that
-     * segment belongs to another cluster, or if the leader runs release 0.3.
+     * Whether a gap is no loss, because expiry has deleted those changes. Such a gap begins at the
+     * start of a segment, and ends no later than the start of that segment's oldest copy.
+     *
+     * <p>Expiry usually deletes the preceding segment too, so no gap shows. It keeps that segment
+     * if it belongs to another cluster, or if the leader runs release 0.3.
      */
-    private static boolean hasExpired(BackupHistory history, Coverage.Period gap)
+    private static boolean isCausedByExpiry(BackupHistory history, Coverage.Period gap)
             throws IOException {
         Segment segment = history.stretchesAfter(gap.after().index()).getFirst().segment();
         SegmentLabel label = segment.label();

@@ -58,7 +58,7 @@ public final class ArrivingRequest extends Reservation {
 
     private static final int PROGRESS_BYTES_MIN = 4096;
 
-    /** The value of {@link #unreserved} after {@link #end}. */
+    /** The value of {@link #unreserved} after {@link #releaseAll}. */
     private static final long ENDED = -1;
 
     private static final AtomicLongFieldUpdater<ArrivingRequest> UNRESERVED =
@@ -171,7 +171,7 @@ public final class ArrivingRequest extends Reservation {
     public void received(long bytes) {
         arrivedBytes += bytes;
         if (!isCovered && !chargeUnreserved(bytes) && owner != null) {
-            end();
+            releaseAll();
             owner.refuse(tooManyWaitingError(length));
         }
     }
@@ -244,7 +244,7 @@ public final class ArrivingRequest extends Reservation {
         // now.
         requestOwner.runLater(() -> {
             if (!isComplete && unreserved != ENDED) {
-                end();
+                releaseAll();
                 String why = "but its client has stopped sending, and others wait";
                 requestOwner.refuse(memory.refusal(Use.REQUESTS, length, why));
             }
@@ -272,7 +272,7 @@ public final class ArrivingRequest extends Reservation {
      * Call this when the call is over. It closes the reservation, gives back the bytes that were
      * charged without one, and stops waiting.
      */
-    public void end() {
+    public void releaseAll() {
         close();
         releaseUnreserved(ENDED);
         stopChecking();

@@ -216,7 +216,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
             if (sharesHeap) {
                 unpin();
             } else {
-                releasePinned();
+                releaseRequestAndOpenCall();
             }
         }
     }
@@ -225,9 +225,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * Releases the request's memory and the open-call charge, once the permit is closed and has no
      * pins.
      */
-    private void releasePinned() {
+    private void releaseRequestAndOpenCall() {
         if (arrivingRequest != null) {
-            arrivingRequest.end();
+            arrivingRequest.releaseAll();
         }
         releaseUncovered();
         if (onRelease != null) {
@@ -293,7 +293,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         if (sharesHeap
                 && REFERENCES.decrementAndGet(this) == 0
                 && REFERENCES.compareAndSet(this, 0, RELEASED)) {
-            releasePinned();
+            releaseRequestAndOpenCall();
         }
     }
 

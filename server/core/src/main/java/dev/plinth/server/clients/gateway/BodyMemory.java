@@ -131,7 +131,7 @@ final class BodyMemory {
      */
     void chargePartialDocument(int bytes, Owner owner) {
         if (documentCharge != null) {
-            documentCharge.end();
+            documentCharge.releaseAll();
             documentCharge = null;
         }
         if (bytes > JsonSplitter.SMALL_BYTES && memory.isBounded()) {
@@ -150,7 +150,7 @@ final class BodyMemory {
      */
     void chargeFrame(int bytes, Owner owner) {
         if (frameCharge != null) {
-            frameCharge.end();
+            frameCharge.releaseAll();
             frameCharge = null;
         }
         if (bytes > 0 && memory.isBounded()) {
@@ -254,7 +254,7 @@ final class BodyMemory {
     /** Gives back the memory of a body with a single request, or stops waiting for it. */
     void release() {
         if (requestCharge != null) {
-            requestCharge.end();
+            requestCharge.releaseAll();
         }
     }
 }

@@ -18,8 +18,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks key-value requests without using any state, before anything is proposed or read. It never
- * runs while an entry is applied, so a new rule cannot make the members of a mixed cluster differ.
+ * Checks key-value requests before the proposal or the read, without using any state. Although the
+ * class is in the package {@code apply}, its checks never run while an entry is applied, so a new
+ * rule cannot make the members of a mixed cluster differ.
  *
  * <p><b>Most writes take a fast path on which they are not decoded, and skip the {@code check}
  * methods</b>; see {@code clients.encoding.FastPathWrite}. So add a rule about the key of a put to

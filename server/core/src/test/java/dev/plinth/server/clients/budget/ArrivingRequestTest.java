@@ -84,11 +84,11 @@ class ArrivingRequestTest {
         second.received(2000);
         assertThat(charged()).isEqualTo(10_000);
 
-        first.end();
+        first.releaseAll();
         assertThat(admitted).containsExactly(second);
         second.received(5000);
         assertThat(charged()).isEqualTo(7000);
-        second.end();
+        second.releaseAll();
         assertThat(charged()).isZero();
         assertThat(refusals).isEmpty();
     }
@@ -106,7 +106,7 @@ class ArrivingRequestTest {
                 .isEqualTo(EtcdError.MEMORY_BUDGET_EXCEEDED);
         // Data keeps arriving until the sender learns of the refusal.
         second.received(2000);
-        first.end();
+        first.releaseAll();
         assertThat(charged()).isZero();
         assertThat(refusals).hasSize(1);
         assertThat(admitted).isEmpty();
@@ -128,8 +128,8 @@ class ArrivingRequestTest {
 
         frozen.received(2000);
         assertThat(charged()).isEqualTo(3000 + 7000);
-        frozen.end();
-        second.end();
+        frozen.releaseAll();
+        second.releaseAll();
         assertThat(charged()).isZero();
         assertThat(refusals).isEmpty();
         assertThat(memory.arrivingRequests()).isEmpty();

@@ -72,7 +72,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     record Settings(
             Links.Settings links, long snapshotBytesPerSecond, boolean isSnapshotRateFixed) {}
 
-    private final KeyspacesPeerEndpoint paths;
+    private final KeyspacesPeerEndpoint peerEndpoint;
     private final EventLoop loop;
     private final LinkHandshake handshake;
     private final Links links;
@@ -88,9 +88,9 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     /**
      * Starts the network of a member. It opens connections once a replica runs.
      *
-     * @param paths what the member serves as {@link PeerRoute#KEYSPACES}
+     * @param peerEndpoint what the member serves as {@link PeerRoute#KEYSPACES}
      */
-    public static SharedNetwork start(RunningMember member, KeyspacesPeerEndpoint paths) {
+    public static SharedNetwork start(RunningMember member, KeyspacesPeerEndpoint peerEndpoint) {
         OpenedMember main = member.opened();
         ServerConfig config = main.context().config();
         long bytesMax = Math.min(QUEUED_BYTES_MAX, Runtime.getRuntime().maxMemory() / HEAP_DIVISOR);
@@ -107,7 +107,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                                         bytesMax),
                                 config.peers().snapshotBytesPerSecond(),
                                 config.peers().isSnapshotRateFixed()),
-                        paths,
+                        peerEndpoint,
                         main.context().clock(),
                         main.context().log());
         network.links.setIsColdTest(member.transport()::isCold);
@@ -122,10 +122,10 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
             Supplier<ClusterView> members,
             PeerDialer dialer,
             Settings settings,
-            KeyspacesPeerEndpoint paths,
+            KeyspacesPeerEndpoint peerEndpoint,
             Clock clock,
             Log log) {
-        this.paths = paths;
+        this.peerEndpoint = peerEndpoint;
         this.log = log;
         this.loop = dialer.nextLoop();
         this.handshake = new LinkHandshake(self, members, dialer, loop, log);
@@ -163,7 +163,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         this.ticks =
                 loop.scheduleWithFixedDelay(
                         this::tick, links.tickNanos(), links.tickNanos(), TimeUnit.NANOSECONDS);
-        paths.setTarget(this::route);
+        peerEndpoint.setTarget(this::route);
     }
 
     /**
@@ -257,7 +257,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     /** Closes the links. Call this after the replicas have stopped. */
     @Override
     public void close() {
-        paths.setTarget(null);
+        peerEndpoint.setTarget(null);
         ticks.cancel(false);
         ignoringRejections(loop).execute(links::close);
         pools.close();

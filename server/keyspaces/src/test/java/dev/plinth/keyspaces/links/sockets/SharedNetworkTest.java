@@ -114,7 +114,7 @@ class SharedNetworkTest {
 
     private final class Host {
         final long id;
-        final KeyspacesPeerEndpoint paths = new KeyspacesPeerEndpoint();
+        final KeyspacesPeerEndpoint peerEndpoint = new KeyspacesPeerEndpoint();
         final PeerListener listener;
 
         final Set<Channel> connections = ConcurrentHashMap.newKeySet();
@@ -139,7 +139,7 @@ class SharedNetworkTest {
                                     if (exchange.path().endsWith("/leases")) {
                                         connections.add(exchange.channel());
                                     }
-                                    return paths.begin(exchange);
+                                    return peerEndpoint.begin(exchange);
                                 }
 
                                 @Override
@@ -167,7 +167,7 @@ class SharedNetworkTest {
                                         new Links.Settings(SECOND / 10, 600 * SECOND, 64 << 20),
                                         snapshotBytesPerSecond,
                                         false),
-                                paths,
+                                peerEndpoint,
                                 clock,
                                 QUIET);
                 parts.onClose("network", network);

@@ -41,7 +41,9 @@ enum AdmissionBug {
 
     /** A call that ends while its request arrives stays charged for that. */
     CANCELLED_REQUEST_STAYS_CHARGED(
-            "budget.ArrivingRequest", "end", withoutCall("ArrivingRequest", "releaseUnreserved"));
+            "budget.ArrivingRequest",
+            "releaseAll",
+            withoutCall("ArrivingRequest", "releaseUnreserved"));
 
     private final String className;
     private final String method;
