@@ -4,6 +4,7 @@ import static dev.plinth.walio.io.SchedulingAttributes.CALLING_THREAD;
 import static dev.plinth.walio.io.SchedulingAttributes.SCHED_IDLE;
 import static dev.plinth.walio.io.SchedulingAttributes.SCHED_OTHER;
 import static dev.plinth.walio.io.SchedulingAttributes.changePolicy;
+import static dev.plinth.walio.io.SchedulingAttributes.hasPolicy;
 
 import java.io.IOException;
 import java.time.Duration;
@@ -113,6 +114,20 @@ public final class IdlePriority implements AutoCloseable {
         }
     }
 
+    /** Linux checks the permission anew each time, and a nice value or limit may have changed. */
+    private synchronized void requireRestored() throws IOException {
+        for (ProcessThreads.NativeThread thread : ProcessThreads.all()) {
+            // A thread that was starting during the restore may have got its parent's old policy.
+            if (!changePolicy(thread.id(), SCHED_IDLE, SCHED_OTHER)
+                    && hasPolicy(thread.id(), SCHED_IDLE)) {
+                throw new IOException(
+                        ("thread %d may not leave idle priority; its nice value or the nice limit"
+                                        + " of the process has changed")
+                                .formatted(thread.id()));
+            }
+        }
+    }
+
     /** Repeats until no thread changes, because a new thread inherits the policy of its parent. */
     private static void changeAll(int from, int to) throws IOException {
         boolean hasChanged;
@@ -129,15 +144,17 @@ public final class IdlePriority implements AutoCloseable {
     /**
      * Gives all threads their usual priority again.
      *
-     * @throws IOException if the threads cannot be listed, so that some may still be lowered
+     * @throws IOException if a thread may still be lowered, because Linux has refused the change or
+     *     the threads cannot be listed
      */
     @Override
     public void close() throws IOException {
+        closed.countDown();
         if (isPermitted()) {
             // The caller goes first, so that a busy machine does not delay the rest.
             boolean _ = changePolicy(CALLING_THREAD, SCHED_IDLE, SCHED_OTHER);
+            restore();
+            requireRestored();
         }
-        closed.countDown();
-        restore();
     }
 }

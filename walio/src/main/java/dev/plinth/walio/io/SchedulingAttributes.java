@@ -35,6 +35,14 @@ final class SchedulingAttributes {
         }
     }
 
+    /** Whether the thread exists and has this policy. */
+    static boolean hasPolicy(int thread, int policy) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
+            return read(thread, attributes) && attributes.get(JAVA_INT, POLICY_OFFSET) == policy;
+        }
+    }
+
     /** Sets the time slice if the thread has the default policy, and returns whether it did. */
     static boolean setSlice(int thread, long nanos) {
         return update(thread, SCHED_OTHER, fields -> fields.set(JAVA_LONG, SLICE_OFFSET, nanos));
