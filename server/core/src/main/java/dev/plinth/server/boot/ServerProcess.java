@@ -39,6 +39,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -126,7 +127,7 @@ final class ServerProcess {
         TakeOver takeOver = new TakeOver(config, environment, new SystemClock(), log);
         InheritedState inherited;
         try {
-            inherited = takeOver.run(() -> warmUpBesideOldProcess(warmUp));
+            inherited = takeOver.run(hasEnded -> warmUpBesideOldProcess(warmUp, hasEnded));
         } catch (StartException e) {
             log.fatal("take-over: refused", "error", redactedMessage(e));
             return EXIT_FAILED;
@@ -135,7 +136,8 @@ final class ServerProcess {
     }
 
     /** No client waits for this process yet, so it leaves the cores to the one that serves. */
-    private void warmUpBesideOldProcess(WarmUp warmUp) throws IOException {
+    private void warmUpBesideOldProcess(WarmUp warmUp, BooleanSupplier hasOldProcessEnded)
+            throws IOException {
         if (warmUp.warmUpState().isWarm()) {
             // A flag or a limit has turned the warm-up off. The take-over should then be quick.
             DryRunStart.run(new SystemClock(), log);
@@ -143,8 +145,13 @@ final class ServerProcess {
         }
         try (IdlePriority idle = IdlePriority.begin()) {
             log.info("take-over: warming up", "idle-priority", idle.isPermitted());
-            warmUp.runToEnd(WARM_UP_LIMIT);
-            DryRunStart.run(new SystemClock(), log);
+            // Lowering the compilers cannot be undone, and slows a member whose warm-up is cut
+            // short. Idle priority makes it unnecessary.
+            warmUp.runBesideOldProcess(
+                    WARM_UP_LIMIT, /* lowersCompilers= */ !idle.isPermitted(), hasOldProcessEnded);
+            if (!hasOldProcessEnded.getAsBoolean()) {
+                DryRunStart.run(new SystemClock(), log);
+            }
         }
     }
 

@@ -69,7 +69,8 @@ public final class ThreadScheduling {
 
     /**
      * Lowers the priorities of both compilers for good. Call this once, in a new process that warms
-     * up before it takes over from an old one, whose clients need the cores meanwhile.
+     * up before it takes over from an old one, whose clients need the cores meanwhile. A process at
+     * idle priority does not need it.
      */
     public static void setFinalCompilerPriorities(Log log) {
         lowerCompilerPriority(C1_THREAD, FINAL_C1_NICE, log);

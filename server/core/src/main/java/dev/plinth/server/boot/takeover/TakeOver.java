@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +56,7 @@ public final class TakeOver {
     /** Warms up the new process. If it throws, the take-over is refused. */
     @FunctionalInterface
     public interface WarmUpStep {
-        void run() throws IOException;
+        void run(BooleanSupplier hasOldProcessEnded) throws IOException;
     }
 
     private final ServerConfig config;
@@ -124,7 +125,7 @@ public final class TakeOver {
                 process = old.process();
             }
             reachStep("checked", process);
-            warmUp.run();
+            warmUp.run(process::isEnding);
             return replace(process);
         } catch (IOException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);

@@ -62,7 +62,7 @@ final class ScratchWork implements WarmUp.Work {
     }
 
     @Override
-    public void fullWarmUp(boolean isAlone, boolean isMemberRunning, BooleanSupplier isWanted)
+    public void fullWarmUp(boolean isAlone, boolean lowersCompilers, BooleanSupplier isWanted)
             throws StartException, IOException, GeneralSecurityException, InterruptedException {
         var system = (UnixOperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
         Headroom headroom = Headroom.ofProcess(system, clock);
@@ -82,7 +82,7 @@ final class ScratchWork implements WarmUp.Work {
                         }
                     };
             pacer.awaitSpareCpu();
-            if (!isMemberRunning) {
+            if (lowersCompilers) {
                 // This process has yet to take over from the running one. No request waits for its
                 // JIT compilers, so lower their priority. That cannot be undone, so it happens only
                 // after the pacer has found an idle core. On a machine that never has an idle core,

@@ -52,6 +52,12 @@ public final class WarmUp {
     /** How long the exit of the process waits for the calls to end. */
     private static final Duration STOP_MAX = Duration.ofMillis(200);
 
+    /** How often a warm-up before a take-over checks that the old process still runs. */
+    private static final Duration OLD_PROCESS_POLL = Duration.ofMillis(100);
+
+    /** The outcome of calls that had not ended when the wait for them did. */
+    private static final String CUT_SHORT = "cut short";
+
     private interface Calls {
         void make() throws Exception;
     }
@@ -80,9 +86,10 @@ public final class WarmUp {
 
         /**
          * Makes the calls of the full warm-up. {@code isAlone} says whether the real member is the
-         * only voter, and {@code isMemberRunning} whether it runs in this process already.
+         * only voter, and {@code lowersCompilers} whether to lower the priority of the JIT
+         * compilers for good.
          */
-        void fullWarmUp(boolean isAlone, boolean isMemberRunning, BooleanSupplier isWanted)
+        void fullWarmUp(boolean isAlone, boolean lowersCompilers, BooleanSupplier isWanted)
                 throws StartException, IOException, GeneralSecurityException, InterruptedException;
     }
 
@@ -148,13 +155,38 @@ public final class WarmUp {
     }
 
     /**
-     * Warms up fully, and returns when the process is warm, which is after {@code limit} at the
-     * latest. It needs neither the member's ports nor its files.
+     * Warms up fully before a take-over, and returns when the process is warm, which is after
+     * {@code limit} at the latest. It needs neither the member's ports nor its files.
+     *
+     * <p>If the old process ends meanwhile, nobody serves its clients. This method then returns at
+     * once, and leaves the warm-up to {@link #startFullWarmUp}.
+     *
+     * @param lowersCompilers whether to lower the priority of the JIT compilers for good
      */
-    public void runToEnd(Duration limit) {
-        if (tryClaimFullWarmUp()) {
-            runFullWarmUp(plan.seemsAlone(), /* isMemberRunning= */ false, limit);
+    public void runBesideOldProcess(
+            Duration limit, boolean lowersCompilers, BooleanSupplier hasOldProcessEnded) {
+        if (!tryClaimFullWarmUp()) {
+            return;
         }
+        long begin = clock.monotonicNanos();
+        AtomicBoolean isAbandoned = new AtomicBoolean();
+        BooleanSupplier isWanted = () -> wantsFullWarmUp() && !isAbandoned.get();
+        Future<?> running =
+                startOnNewThread(
+                        () -> work.fullWarmUp(plan.seemsAlone(), lowersCompilers, isWanted));
+        String outcome;
+        do {
+            if (hasOldProcessEnded.getAsBoolean()) {
+                isAbandoned.set(true);
+                hasFullWarmUpBegun.set(false);
+                log.warn("take-over: the old process has ended; starting before the warm-up");
+                return;
+            }
+            outcome = awaitOutcome(running, OLD_PROCESS_POLL);
+        } while (outcome.equals(CUT_SHORT)
+                && clock.monotonicNanos() - begin < limit.toNanos()
+                && !Thread.currentThread().isInterrupted());
+        endFullWarmUp(outcome, begin);
     }
 
     /**
@@ -199,29 +231,31 @@ public final class WarmUp {
         return plan.hasFullWarmUp() && hasFullWarmUpBegun.compareAndSet(false, true);
     }
 
+    /**
+     * Runs the full warm-up while the member serves. The work has a thread of its own, so the limit
+     * also holds if the work hangs.
+     */
     private void runFullWarmUpAfterDelay(boolean isAlone) {
         try {
             Thread.sleep(times.fullWarmUpDelay());
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        runFullWarmUp(
-                isAlone,
-                /* isMemberRunning= */ true,
-                times.fullWarmUpMax().minus(times.fullWarmUpDelay()));
+        long begin = clock.monotonicNanos();
+        Future<?> running =
+                startOnNewThread(() ->
+                        work.fullWarmUp(
+                                isAlone, /* lowersCompilers= */ false, this::wantsFullWarmUp));
+        Duration limit = times.fullWarmUpMax().minus(times.fullWarmUpDelay());
+        endFullWarmUp(awaitOutcome(running, limit), begin);
     }
 
-    /**
-     * Runs the full warm-up, and then marks the process as warm. The work has a thread of its own,
-     * so the limit also holds if the work hangs.
-     */
-    private void runFullWarmUp(boolean isAlone, boolean isMemberRunning, Duration limit) {
-        long begin = clock.monotonicNanos();
-        BooleanSupplier isWanted = () -> !warmUpState.isWarm() && !isProcessEnding;
-        Future<?> running =
-                startOnNewThread(() -> work.fullWarmUp(isAlone, isMemberRunning, isWanted));
-        String outcome = awaitOutcome(running, limit);
-        String took = GoDuration.format(clock.monotonicNanos() - begin);
+    private boolean wantsFullWarmUp() {
+        return !warmUpState.isWarm() && !isProcessEnding;
+    }
+
+    private void endFullWarmUp(String outcome, long beginNanos) {
+        String took = GoDuration.format(clock.monotonicNanos() - beginNanos);
         log.info("ended the warm-up", "outcome", outcome, "took", took);
         warmUpState.markWarm();
     }
@@ -284,10 +318,10 @@ public final class WarmUp {
         } catch (ExecutionException e) {
             return "failed: " + e.getCause();
         } catch (TimeoutException _) {
-            return "cut short";
+            return CUT_SHORT;
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            return "cut short";
+            return CUT_SHORT;
         }
     }
 

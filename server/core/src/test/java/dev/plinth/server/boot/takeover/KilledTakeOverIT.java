@@ -2,6 +2,7 @@ package dev.plinth.server.boot.takeover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.harness.SteadyWriter;
@@ -73,6 +74,25 @@ class KilledTakeOverIT {
                 assertThat(writer.missingAt(node)).isEmpty();
                 assertThat(writer.staleReads()).isEmpty();
             }
+        }
+    }
+
+    @Test
+    void newProcessAbandonsItsWarmUpIfTheOldOneIsKilled() {
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            ServerProcess old =
+                    node.start(ClusterNode.cluster(List.of(node)), "new", List.of())
+                            .process()
+                            .awaitReady();
+            ServerProcess next =
+                    node.follow(node.startBeside("-D" + WarmUp.MILLICORES_PROPERTY + "=2000"));
+            next.awaitStartLine("take-over: warming up");
+            old.kill();
+            next.awaitReady();
+
+            assertThat(count(next, "the old process has ended")).isOne();
+            assertThat(count(next, "ended the warm-up")).isZero();
+            assertThat(node.revision()).isOne();
         }
     }
 

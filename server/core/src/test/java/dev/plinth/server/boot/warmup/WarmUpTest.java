@@ -48,10 +48,11 @@ class WarmUpTest {
                 }
 
                 @Override
-                public void fullWarmUp(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
+                public void fullWarmUp(
+                        boolean isAlone, boolean lowersCompilers, BooleanSupplier isWanted)
                         throws IOException, InterruptedException {
                     String shape = isAlone ? "alone" : "cluster";
-                    run(new Call(hasMember ? shape : shape + ", no member yet", isWanted));
+                    run(new Call(lowersCompilers ? shape + ", low compilers" : shape, isWanted));
                 }
 
                 private void run(Call call) throws IOException, InterruptedException {
@@ -127,12 +128,33 @@ class WarmUpTest {
     void aProcessThatHasWarmedUpBeforeItsMemberDoesNotRepeatThat() {
         WarmUp warmUp = warmUp(BOTH, FOREVER);
         released.countDown();
-        warmUp.runToEnd(FOREVER);
+        warmUp.runBesideOldProcess(FOREVER, true, () -> false);
         assertThat(warmUp.warmUpState().isWarm()).isTrue();
         warmUp.startFirstCalls();
         warmUp.beforeServing();
         warmUp.startFullWarmUp(true);
-        assertThat(calls).extracting(Call::name).containsExactly("cluster, no member yet");
+        assertThat(calls).extracting(Call::name).containsExactly("cluster, low compilers");
+    }
+
+    @Test
+    void aWarmUpThatHangsDelaysTheTakeOverOnlyUntilTheLimit() throws Exception {
+        WarmUp warmUp = warmUp(BOTH, FOREVER);
+        warmUp.runBesideOldProcess(MOMENT, false, () -> false);
+        assertThat(warmUp.warmUpState().isWarm()).isTrue();
+        assertThat(calls.take().isWanted().getAsBoolean()).isFalse();
+    }
+
+    @Test
+    void ifTheOldProcessEndsTheMemberStartsColdAndWarmsUpLater() throws Exception {
+        WarmUp warmUp = warmUp(BOTH, FOREVER);
+        warmUp.runBesideOldProcess(FOREVER, false, () -> !calls.isEmpty());
+        assertThat(calls.take().isWanted().getAsBoolean()).isFalse();
+        assertThat(warmUp.warmUpState().isWarm()).isFalse();
+
+        warmUp.startFullWarmUp(true);
+        assertThat(calls.take().isWanted().getAsBoolean()).isTrue();
+        released.countDown();
+        awaitWarm(warmUp);
     }
 
     @Test
@@ -141,7 +163,7 @@ class WarmUpTest {
                 .isFalse();
         WarmUp off = warmUp(WarmUp.Plan.of(config("--warm-up=false"), 2000, false), FOREVER);
         assertThat(off.warmUpState().isWarm()).isTrue();
-        off.runToEnd(FOREVER);
+        off.runBesideOldProcess(FOREVER, true, () -> false);
         off.startFirstCalls();
         off.beforeServing();
         off.startFullWarmUp(true);
