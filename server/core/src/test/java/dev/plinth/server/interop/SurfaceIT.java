@@ -46,6 +46,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -271,7 +272,7 @@ class SurfaceIT {
         for (String[] call : rows("calls.tsv")) {
             for (String path : call[1].split(" ", -1)) {
                 if (!path.equals("-")) {
-                    String answer = answer("POST", path, "{}");
+                    String answer = answer("POST", path, "{}", CALL);
                     table.add(
                             new Row(
                                     "path",
@@ -293,11 +294,12 @@ class SurfaceIT {
      * Status and beginning of the body. The status is 0 if nothing arrived in time, as for an idle
      * stream.
      */
-    private String answer(String method, String path, String body) throws Exception {
+    private String answer(String method, String path, String body, Duration timeout)
+            throws Exception {
         HttpRequest request =
                 HttpRequest.newBuilder(URI.create("http://" + plinth.endpoint() + path))
                         .method(method, HttpRequest.BodyPublishers.ofString(body))
-                        .timeout(CALL)
+                        .timeout(timeout)
                         .build();
         try {
             HttpResponse<InputStream> response =
@@ -315,7 +317,8 @@ class SurfaceIT {
     }
 
     private String status(String method, String path, String body) throws Exception {
-        return answer(method, path, body).split(" ", 2)[0];
+        // These paths always respond, so a busy machine must not look like a gap.
+        return answer(method, path, body, Duration.ofMinutes(1)).split(" ", 2)[0];
     }
 
     private void endpoints() throws Exception {
@@ -363,7 +366,8 @@ class SurfaceIT {
                     new Row(
                             "metric",
                             name,
-                            String.join(" | ", expected[1], expected[2], bounds(expected[3])),
+                            String.join(
+                                    " | ", expected[1], sorted(expected[2]), bounds(expected[3])),
                             !types.containsKey(name)
                                     ? "missing"
                                     : String.join(
@@ -400,6 +404,11 @@ class SurfaceIT {
             }
         }
         labels.put(family, names.isEmpty() ? "-" : String.join(" ", names));
+    }
+
+    /** The list has the labels as etcd declares them, but etcd prints them in sorted order. */
+    private static String sorted(String labels) {
+        return String.join(" ", new TreeSet<>(List.of(labels.split(" ", -1))));
     }
 
     private static String number(String text) {
