@@ -31,20 +31,22 @@ public final class DamageException extends StartException {
     }
 
     /**
-     * Creates the exception for a database that lacks entries, as when its newest meta page is
-     * damaged.
+     * Creates the exception for a database that is older than the log needs it to be. That happens
+     * if its newest meta page is damaged, so that the previous one is used. The cause lets {@link
+     * #findDatabaseDamage} recognize it.
      */
     static DamageException ofOutdatedDatabase(String message) {
         return new DamageException(message, new StoreCorruptedException(message));
     }
 
     /**
-     * Searches a failure, its causes and its suppressed exceptions for damage to the database's
-     * content. Returns the message of that error, or null if there is none.
+     * Searches a failure, its causes and its suppressed exceptions for damage to the database.
+     * Returns the message of that error, or null if there is none. Damage to the log does not
+     * count. This decides whether a repeated start waits instead of exiting, and whether a replica
+     * has stopped because of damage.
      */
     public static @Nullable String findDatabaseDamage(Throwable failure) {
-        if (failure instanceof DatabaseException.Corrupted
-                || failure instanceof StoreCorruptedException) {
+        if (isDatabaseDamage(failure)) {
             return failure.getMessage();
         }
         return Stream.concat(
@@ -55,21 +57,25 @@ public final class DamageException extends StartException {
                 .orElse(null);
     }
 
-    /** Whether the files are the problem, and not the machine, the flags or another process. */
-    public static boolean isDamage(Exception cause) {
-        return switch (cause) {
-            case DatabaseException.Corrupted _,
-                    DatabaseException.Invalid _,
-                    DatabaseException.ChecksumMismatch _,
-                    DatabaseException.VersionMismatch _,
-                    StoreCorruptedException _,
-                    RaftDecodeException _,
-                    DamageException _ ->
-                    true;
+    /**
+     * Whether the database or the log is the problem, and not the machine, the flags or another
+     * process. This decides whether a repair can help. It does not look at the failure's causes.
+     */
+    public static boolean isDamage(Exception failure) {
+        return switch (failure) {
+            case RaftDecodeException _, DamageException _ -> true;
             case WalException e ->
                     e.kind() != WalException.Kind.LOCKED
                             && e.kind() != WalException.Kind.ALREADY_EXISTS;
-            default -> false;
+            default -> isDatabaseDamage(failure);
         };
+    }
+
+    private static boolean isDatabaseDamage(Throwable failure) {
+        return failure instanceof DatabaseException.Corrupted
+                || failure instanceof DatabaseException.Invalid
+                || failure instanceof DatabaseException.ChecksumMismatch
+                || failure instanceof DatabaseException.VersionMismatch
+                || failure instanceof StoreCorruptedException;
     }
 }
