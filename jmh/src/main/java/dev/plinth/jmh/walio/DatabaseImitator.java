@@ -7,6 +7,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -19,10 +20,10 @@ final class DatabaseImitator implements AutoCloseable {
     private static final long PAUSE_MILLIS = 5;
 
     private final CountDownLatch stop = new CountDownLatch(1);
-    private final Thread thread;
+    private final CompletableFuture<Void> writing;
 
     DatabaseImitator(Disk disk, Path path) {
-        thread = Thread.ofPlatform().start(() -> run(disk, path));
+        writing = CompletableFuture.runAsync(() -> run(disk, path), Thread.ofPlatform()::start);
     }
 
     private void run(Disk disk, Path path) {
@@ -42,13 +43,10 @@ final class DatabaseImitator implements AutoCloseable {
         }
     }
 
+    /** Stops the writes. Throws if they have failed, because the measurement is then wrong. */
     @Override
     public void close() {
         stop.countDown();
-        try {
-            thread.join();
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        }
+        writing.join();
     }
 }
