@@ -100,6 +100,24 @@ public final class PemKeys {
         throw new PemException("no PEM block" + noBlockHint(pem));
     }
 
+    /**
+     * Reads the certificates of a file, and skips those that cannot be parsed. One such certificate
+     * in the system's bundle must not cost all the others.
+     */
+    public static List<X509Certificate> validCertificates(byte[] pem) {
+        List<X509Certificate> found = new ArrayList<>();
+        for (PemBlock block : PemBlock.parseAll(pem)) {
+            try {
+                if (block.label().equals("CERTIFICATE")) {
+                    found.add(certificate(block.content()));
+                }
+            } catch (CertificateException _) {
+                // Go skips it too.
+            }
+        }
+        return found;
+    }
+
     /** Reads all certificates of a file. Fails if there are none. */
     public static List<X509Certificate> certificates(byte[] pem) throws PemException {
         List<X509Certificate> found = new ArrayList<>();
