@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * etcd's multi-version key-value store, on top of a {@link Backend}.
  *
- * <p>Only the apply thread, which applies raft's committed entries, may call {@link #write}, {@link
+ * <p>Only the apply loop, which applies raft's committed entries, may call {@link #write}, {@link
  * #compact} and {@link #restore}. {@link #compactor()} belongs to a background thread. Any thread
  * may call the other methods.
  *
@@ -286,7 +286,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     /**
      * Computes etcd's HashKV: a CRC-32C over the key bucket as of a revision. Revision 0 means the
      * current one, and a negative revision gives the hash of no keys. This scans the whole bucket,
-     * so do not call it on the apply thread.
+     * so do not call it in the apply loop.
      *
      * @throws MvccException compacted or future revision
      */
@@ -296,7 +296,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     /**
      * CRC-32C over the whole backend (Maintenance.Hash), as an unsigned 32-bit number. Do not call
-     * this on the apply thread.
+     * this in the apply loop.
      */
     public long hash() {
         return published.backend().hash();
@@ -304,7 +304,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     /**
      * Measures the space that live keys and history take per key prefix, at the current revision.
-     * This scans the whole key bucket, so do not call it on the apply thread.
+     * This scans the whole key bucket, so do not call it in the apply loop.
      *
      * @param limit how many prefixes to name at most
      * @throws MvccException compacted, if the scan takes so long that a compaction stops waiting

@@ -28,7 +28,7 @@ import java.util.TreeMap;
  *
  * @param published the state that readers will see
  * @param savedIndex manages the file with the saved index, and writes later saves
- * @param compactRevision revision of the last accepted compaction; -1 if there was none. History
+ * @param compactRevision revision of the last scheduled compaction; -1 if there was none. History
  *     below it may be incomplete, whether or not the compaction finished
  * @param finishedCompactRevision revision of the last finished compaction; -1 if there was none
  */
@@ -38,10 +38,10 @@ record RestoredState(
         long compactRevision,
         long finishedCompactRevision) {
     /**
-     * A replay publishes the index each time it has added this many records, so that replaced nodes
-     * can be reused.
+     * The index is a copy-on-write tree. A replay freezes (publishes) it each time it has added
+     * this many records, so that the nodes that it has replaced can be reused.
      */
-    private static final int REVISIONS_PER_PUBLICATION = 1000;
+    private static final int RECORDS_PER_PUBLICATION = 1000;
 
     /** Receives the records of the key bucket, in order of revision. */
     private interface RecordConsumer {
@@ -53,7 +53,7 @@ record RestoredState(
      */
     static RestoredState from(Backend backend, Lessor lessor, StoreOptions options) {
         long finishedCompaction = readCompactRevision(backend, MetaKeys.finishedCompactRevision());
-        long acceptedCompaction =
+        long scheduledCompaction =
                 Math.max(
                         finishedCompaction,
                         readCompactRevision(backend, MetaKeys.scheduledCompactRevision()));
@@ -78,11 +78,11 @@ record RestoredState(
         // If the newest revisions were tombstones, a compaction may have deleted them before a
         // crash. The compaction's revision then makes sure that the store's revision does not go
         // backwards. An empty store has revision 1.
-        long current = Math.max(Math.max(1, lastRevision), acceptedCompaction);
+        long current = Math.max(Math.max(1, lastRevision), scheduledCompaction);
         return new RestoredState(
                 new PublishedState(backend, index, publish(backend, index), current),
                 savedIndex,
-                acceptedCompaction,
+                scheduledCompaction,
                 finishedCompaction);
     }
 
@@ -97,7 +97,7 @@ record RestoredState(
         return root;
     }
 
-    /** Builds the index from all entries of the key bucket. Returns the last revision. */
+    /** Builds the index from all records of the key bucket. Returns the last revision. */
     private static long build(
             Backend backend, KeyIndex index, StoreOptions options, Map<byte[], Long> leases) {
         try (ReadTransaction read = backend.flushedRead();
@@ -122,7 +122,7 @@ record RestoredState(
     }
 
     /**
-     * Adds the entries after {@code savedRevision} to an index that was loaded from its file.
+     * Adds the records after {@code savedRevision} to an index that was loaded from its file.
      * Returns the last revision.
      */
     private static long replay(
@@ -130,9 +130,9 @@ record RestoredState(
         long[] count = {0};
         RecordConsumer replayer =
                 (pair, main, sub, tombstone) -> {
-                    // Publish before the first record too, so that the next save can tell changed
-                    // nodes from loaded ones.
-                    if (count[0]++ % REVISIONS_PER_PUBLICATION == 0) {
+                    // Publish before the first record too. That freezes the loaded nodes, so a
+                    // change copies them, and the next save recognizes the copies as changed.
+                    if (count[0]++ % RECORDS_PER_PUBLICATION == 0) {
                         publish(backend, index);
                     }
                     index.replay(pair.key(), main, sub, tombstone, pair.create(), pair.version());
@@ -151,7 +151,7 @@ record RestoredState(
     }
 
     /**
-     * Passes the entries after revision {@code after} to {@code receiver}; 0 passes all entries.
+     * Passes the records after revision {@code after} to {@code receiver}; 0 passes all records.
      * Updates {@code leases}, which maps each live key with a lease to its lease ID. Returns the
      * last revision read, or {@code after} if there was none.
      */
@@ -195,8 +195,8 @@ record RestoredState(
                                 sub));
             }
             receiver.add(pair, last, sub, tombstone);
-            // The next start would have to read this record again. Count it, because the index is
-            // saved once there are enough such records.
+            // Until the index is saved again, every start must read this record. Count it, because
+            // the index is saved once there are enough such records.
             backend.indexSupport().count(/* revisions= */ 1, value.length());
             if (tombstone || pair.lease() == 0) {
                 if (!leases.isEmpty()) { // avoids copying the key

@@ -18,15 +18,15 @@ import java.util.Objects;
 
 /**
  * Measures how much space the live keys and the history of a running store take, per key prefix. It
- * scans the key bucket, and asks the index whether each entry is its key's value at the measured
+ * scans the key bucket, and asks the index whether each record is its key's value at the measured
  * revision. Writes go on meanwhile. A {@link HeldRevision} keeps compactions from deleting what the
  * scan needs. One thread uses an instance.
  */
 final class StoreUsage {
     /**
-     * A view keeps memory from being reused, so the scan opens a new one after this many entries.
+     * A view keeps memory from being reused, so the scan opens a new one after this many records.
      */
-    private static final int ENTRIES_PER_VIEW = 1000;
+    private static final int RECORDS_PER_VIEW = 1000;
 
     private final HeldRevision held;
     private final Cursor cursor;
@@ -70,24 +70,24 @@ final class StoreUsage {
                 Scan scan = new Scan()) {
             Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
             StoreUsage usage = new StoreUsage(held, scan.cursor(bucket));
-            return UsageTally.of(levels, limit, held.revision(), usage::addAllEntries);
+            return UsageTally.of(levels, limit, held.revision(), usage::addAllRecords);
         }
     }
 
-    /** Adds all entries of the key bucket up to the held revision to the tally. */
-    private void addAllEntries(UsageTally tally) {
+    /** Adds all records of the key bucket up to the held revision to the tally. */
+    private void addAllRecords(UsageTally tally) {
         boolean more = cursor.first();
         while (more) {
             try (ReadView view = held.read()) {
-                more = addNextEntries((PinnedView) view, tally);
+                more = addNextRecords((PinnedView) view, tally);
             }
             Paced.betweenSteps(); // may pause, so that other threads get the core
         }
     }
 
-    /** Adds the next entries. Returns whether there are more. */
-    private boolean addNextEntries(PinnedView view, UsageTally tally) {
-        for (int i = 0; i < ENTRIES_PER_VIEW; i++) {
+    /** Adds the next records. Returns whether there are more. */
+    private boolean addNextRecords(PinnedView view, UsageTally tally) {
+        for (int i = 0; i < RECORDS_PER_VIEW; i++) {
             cursor.key(revisionKey);
             cursor.value(value);
             RevisionKey.check(revisionKey.segment(), revisionKey.offset(), revisionKey.length());

@@ -18,9 +18,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A write transaction of the {@link KeyValueStore}. Only the apply thread may use it. All its
- * changes have the same main revision, {@code beginRevision() + 1}, and sub-revisions in the order
- * of the calls. A transaction without changes creates no revision.
+ * A write transaction of the {@link KeyValueStore}. Only the apply loop may use it. All its changes
+ * have the same main revision, {@code beginRevision() + 1}, and sub-revisions in the order of the
+ * calls. A transaction without changes creates no revision.
  *
  * <p>Reads through this view see the changes made so far. At {@link #end}, all changes become
  * visible to others and go to the watchers, as one step. There is no rollback, so the caller must

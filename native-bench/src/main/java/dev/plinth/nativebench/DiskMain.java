@@ -35,7 +35,7 @@ public final class DiskMain {
                                 """);
         // This parent is never run. It puts "plinth" before the command's name in usage texts, and
         // passes on its settings: no abbreviated subcommands, and exit code 2 for wrong usage.
-        new Command("plinth", "").requireFullNamesInTool().strict().add(root);
+        new Command("plinth", "").refuseAbbreviatedCommands().strict().add(root);
         root.add(
                 DiskCheckCommand.command(console),
                 DiskBenchCommand.command(console),

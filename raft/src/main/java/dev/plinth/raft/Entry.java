@@ -23,8 +23,7 @@ import org.jspecify.annotations.Nullable;
  *   \_______ header, at most 30 bytes _____/  \_ shared _/
  * </pre>
  *
- * <p>An entry is a single object of 56 bytes, which shares its payload with its copies.
- * Thread-safe.
+ * <p>Apart from its payload, an entry is a single object of 56 bytes. Thread-safe.
  */
 public final class Entry {
     // The bits of "presence".
@@ -274,7 +273,7 @@ public final class Entry {
         return dataOffset;
     }
 
-    /** Size of the payload, which counts towards quotas. */
+    /** Size of the payload. The limits on uncommitted and unapplied bytes count this size. */
     public int dataLength() {
         return dataLength;
     }
@@ -331,7 +330,10 @@ public final class Entry {
         return receivedLength != 0;
     }
 
-    /** The encoding as received; empty if {@link #isContiguous()} is false. */
+    /**
+     * The bytes from which this entry was decoded. They are empty for an entry that was created
+     * here, so check {@link #isContiguous()} first.
+     */
     public Bytes encoded() {
         return Bytes.wrap(buffer, receivedOffset, receivedLength);
     }

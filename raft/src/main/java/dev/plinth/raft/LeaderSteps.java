@@ -131,7 +131,7 @@ final class LeaderSteps {
             if (change != null
                     && (refusal.isEmpty() || raft.config.disableConfChangeValidation())) {
                 raft.pendingConfIndex = raft.log.lastIndex() + i + 1;
-                raft.tracing.changedConf(change);
+                raft.tracing.acceptedConfChange(change);
                 continue;
             }
             raft.logger.info(
@@ -221,7 +221,7 @@ final class LeaderSteps {
                             ? entry
                             : entry.withTermAndIndex(raft.term, lastIndex, raft.config.wireForm()));
         }
-        raft.tracing.replicated(entriesToAppend);
+        raft.tracing.leaderAppended(entriesToAppend);
         raft.log.append(entriesToAppend);
         entriesToAppend.clear();
         if (raft.output == null) {

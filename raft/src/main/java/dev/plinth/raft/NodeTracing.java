@@ -57,7 +57,7 @@ final class NodeTracing {
         emit(TraceEvent.Name.APPLY_CONF_CHANGE, /* message= */ null, change);
     }
 
-    void changedConf(ConfChangeV2 change) {
+    void acceptedConfChange(ConfChangeV2 change) {
         emit(TraceEvent.Name.CHANGE_CONF, /* message= */ null, change);
     }
 
@@ -65,7 +65,7 @@ final class NodeTracing {
      * Reports each normal entry that the leader appends. Configuration changes have their own
      * event.
      */
-    void replicated(List<Entry> entries) {
+    void leaderAppended(List<Entry> entries) {
         if (tracer == null) {
             return;
         }

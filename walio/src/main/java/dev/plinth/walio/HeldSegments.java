@@ -29,7 +29,8 @@ final class HeldSegments {
     }
 
     /** Adopts the files that a recovery opened. Only the last one needs direct writes. */
-    synchronized void adopt(Disk disk, Recovery recovery, WritePath writePath, boolean sync)
+    synchronized void adopt(
+            Disk disk, Recovery recovery, WritePath writePath, boolean isSyncEnabled)
             throws IOException {
         List<DiskFile> files = recovery.files();
         for (int i = 0; i < files.size(); i++) {
@@ -37,7 +38,7 @@ final class HeldSegments {
             WritePath segmentWritePath = isTail ? writePath : writePath.buffered();
             add(
                     recovery.names().get(i),
-                    SegmentFile.adopt(disk, files.get(i), segmentWritePath, sync));
+                    SegmentFile.adopt(disk, files.get(i), segmentWritePath, isSyncEnabled));
         }
     }
 
@@ -99,8 +100,8 @@ final class HeldSegments {
 
     /**
      * Closes released segments, which gives up their locks. It closes all of them even if one
-     * fails. Closing does not wait for the disk, because the files are already durable, and are not
-     * deleted.
+     * fails. Closing is fast: the data is already synced, and the files still exist, so no blocks
+     * are freed.
      */
     static void closeFiles(List<SegmentFile> files) throws IOException {
         IOException failed = null;
@@ -108,7 +109,11 @@ final class HeldSegments {
             try {
                 file.close();
             } catch (IOException e) {
-                failed = e;
+                if (failed == null) {
+                    failed = e;
+                } else {
+                    failed.addSuppressed(e);
+                }
             }
         }
         if (failed != null) {

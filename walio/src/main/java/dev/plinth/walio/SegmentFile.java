@@ -21,7 +21,7 @@ import java.nio.file.Path;
 final class SegmentFile implements AutoCloseable {
     private final DiskFile lockHolder;
     private final DiskFile writer;
-    private final boolean sync;
+    private final boolean isSyncEnabled;
     private WritePath writePath;
 
     /**
@@ -30,20 +30,21 @@ final class SegmentFile implements AutoCloseable {
      */
     private boolean hasDsyncSucceeded;
 
-    private SegmentFile(DiskFile lockHolder, DiskFile writer, WritePath writePath, boolean sync) {
+    private SegmentFile(
+            DiskFile lockHolder, DiskFile writer, WritePath writePath, boolean isSyncEnabled) {
         this.lockHolder = lockHolder;
         this.writer = writer;
         this.writePath = writePath;
-        this.sync = sync;
+        this.isSyncEnabled = isSyncEnabled;
     }
 
     /** Opens or creates a file, locks it and prepares it for writing. */
-    static SegmentFile create(Disk disk, Path file, WritePath writePath, boolean sync)
+    static SegmentFile create(Disk disk, Path file, WritePath writePath, boolean isSyncEnabled)
             throws IOException {
         DiskFile opened = open(disk, file, writePath.isDirect());
         try {
             lockOrThrow(opened);
-            return new SegmentFile(opened, opened, writePath, sync);
+            return new SegmentFile(opened, opened, writePath, isSyncEnabled);
         } catch (IOException | RuntimeException e) {
             opened.close();
             throw e;
@@ -63,7 +64,7 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /** Takes over a file that is already open and locked, to append to it. */
-    static SegmentFile adopt(Disk disk, DiskFile locked, WritePath writePath, boolean sync)
+    static SegmentFile adopt(Disk disk, DiskFile locked, WritePath writePath, boolean isSyncEnabled)
             throws IOException {
         DiskFile writer =
                 writePath.isDirect()
@@ -74,7 +75,7 @@ final class SegmentFile implements AutoCloseable {
                                 OpenFlag.WRITE,
                                 OpenFlag.DIRECT)
                         : locked;
-        return new SegmentFile(locked, writer, writePath, sync);
+        return new SegmentFile(locked, writer, writePath, isSyncEnabled);
     }
 
     /**
@@ -98,7 +99,7 @@ final class SegmentFile implements AutoCloseable {
      * @param position multiple of 4096
      */
     void writeDurably(MemorySegment memory, long length, long position) throws IOException {
-        if (sync && writePath.isDsync()) {
+        if (isSyncEnabled && writePath.isDsync()) {
             try {
                 writer.pwriteDsync(memory, 0, length, position);
                 hasDsyncSucceeded = true;
@@ -112,7 +113,7 @@ final class SegmentFile implements AutoCloseable {
             }
         }
         writer.pwrite(memory.asSlice(0, length), position);
-        if (sync) {
+        if (isSyncEnabled) {
             writer.fdatasync();
         }
     }

@@ -32,10 +32,10 @@ import org.jspecify.annotations.Nullable;
  * Stores etcd's buckets in the database file, with a write buffer in front, like etcd's own {@code
  * backend}.
  *
- * <p>The apply thread applies raft's committed entries, and its changes are visible immediately.
- * They reach the page store, which manages the file, in batches (a <em>flush</em>) and become
- * durable at a <em>checkpoint</em>. Both happen on the committer's thread. Until then, only the
- * write-ahead log makes acknowledged entries durable, so the log must keep everything after {@link
+ * <p>The apply loop applies raft's committed entries, and its changes are visible immediately. They
+ * reach the page store, which manages the file, in batches (a <em>flush</em>) and become durable at
+ * a <em>checkpoint</em>. Both happen on the committer's thread. Until then, only the write-ahead
+ * log makes acknowledged entries durable, so the log must keep everything after {@link
  * #durableConsistentIndex}.
  *
  * <p><b>The most important guarantee:</b> the effects of a raft entry and the <em>consistent
@@ -178,7 +178,7 @@ public final class Backend implements AutoCloseable {
         return Bytes.getLong(value, 0);
     }
 
-    // --- the apply thread ---
+    // --- the apply loop ---
 
     /**
      * Starts applying a raft entry. Changes until {@link #endEntry} belong to it.
@@ -214,15 +214,15 @@ public final class Backend implements AutoCloseable {
     }
 
     /**
-     * The size of the write buffer at which the apply thread flushes, unless {@link #limitBuffer}
-     * has set another one.
+     * The size of the write buffer at which the apply loop flushes, unless {@link #limitBuffer} has
+     * set another one.
      */
     public long usualBufferBytesMax() {
         return BUFFERED_FLUSHES_MAX * options.flushBytes();
     }
 
     /**
-     * Sets the size of the write buffer at which the apply thread flushes. The supplier is asked
+     * Sets the size of the write buffer at which the apply loop flushes. The supplier is asked
      * before each entry.
      */
     public void limitBuffer(LongSupplier bytesMax) {

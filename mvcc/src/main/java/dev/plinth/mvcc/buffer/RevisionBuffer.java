@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * entries. An entry is one change, identified by {@code main}, the revision of its transaction, and
  * {@code sub}, its number within that.
  *
- * <p>The apply thread appends. The <em>committer</em> is the thread that flushes the buffer. It
+ * <p>The apply loop appends. The <em>committer</em> is the thread that flushes the buffer. It
  * <em>seals</em> the segments, so that they get no more entries, and drops them once the page store
  * has them. Both threads change the list of segments while holding this object's monitor for a few
  * instructions. Readers get the list as an immutable array.
@@ -65,7 +65,7 @@ public final class RevisionBuffer {
     private int lastSegmentBytes;
     private int lastSegmentEntries;
 
-    // Each of these has a single writer: the apply thread or the committer.
+    // Each of these has a single writer: the apply loop or the committer.
     private volatile long appendedBytes;
     private volatile long droppedBytes;
 

@@ -15,16 +15,20 @@ import org.jspecify.annotations.Nullable;
  * Lookup needs no search: {@code firstEntryOfMain[main - firstMain]} is the first entry of a main
  * revision, and the sub-revision counts from there.
  *
- * <p>The apply thread writes to it in place. Others only read up to the revision that was published
- * to them, so plain memory accesses are sufficient, except for the counters {@code entries} and
- * {@code mains}: the apply thread changes them while others look for the end of a published
- * revision. A segment is full when it runs out of either entries or bytes, and never grows. Its own
- * data takes up to {@value #DATA_BYTES_MAX} bytes, unless it is a single long pair.
+ * <p>The apply loop writes to it in place. Others only read up to the revision that was published
+ * to them, so plain memory accesses are mostly sufficient. Two things need release and acquire: the
+ * counts, which grow while readers look for the end of a published revision, and the elements of
+ * {@code sources}, which a reader replaces when it joins a pair. A segment is full when it runs out
+ * of either entries or bytes, and never grows. Its own data takes up to {@value #DATA_BYTES_MAX}
+ * bytes, unless it is a single long pair.
  *
  * <p>A value may be <em>shared</em>: it stays in the array in which it arrived, and the segment has
  * only the pair's other fields. A flush copies these pieces straight into the page. The first
  * reader that needs the whole pair <em>joins</em> the pieces in a new array, which the segment then
  * keeps instead of the value's array.
+ *
+ * <p>{@link SpilledSegment} keeps its entries in a file, and leaves the arrays of this class empty.
+ * So it must override every method with which readers access entries.
  */
 public sealed class RevisionSegment implements ValueSource permits SpilledSegment {
     static final int ENTRIES_MAX = 1024;
@@ -38,8 +42,8 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     static {
         try {
             MethodHandles.Lookup lookup = MethodHandles.lookup();
-            ENTRY_COUNT = lookup.findVarHandle(RevisionSegment.class, "entries", int.class);
-            MAIN_COUNT = lookup.findVarHandle(RevisionSegment.class, "mains", int.class);
+            ENTRY_COUNT = lookup.findVarHandle(RevisionSegment.class, "entryCount", int.class);
+            MAIN_COUNT = lookup.findVarHandle(RevisionSegment.class, "mainCount", int.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
@@ -48,7 +52,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     final long firstMain;
     final int firstSub;
     private final byte[] data;
-    private final MemorySegment memory;
+    private final MemorySegment dataView;
     private final int[] firstEntryOfMain;
 
     /** Where each entry begins in {@link #data}. The element after the last entry marks its end. */
@@ -57,8 +61,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     private final boolean[] tombstones;
 
     /**
-     * The shared values, by entry. The reader of an earlier entry may see this object without
-     * synchronization. That is safe, because its fields are final.
+     * The shared values, by entry.
      *
      * @param sources the value's array, or later the joined pair as a memory segment
      * @param offsets where the value is in its array
@@ -67,8 +70,12 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
      */
     private record SharedValues(
             @Nullable Object[] sources, int[] offsets, int[] lengths, int[] insertionOffsets) {
-        SharedValues(int entries) {
-            this(new Object[entries], new int[entries], new int[entries], new int[entries]);
+        SharedValues(int entryCount) {
+            this(
+                    new Object[entryCount],
+                    new int[entryCount],
+                    new int[entryCount],
+                    new int[entryCount]);
         }
     }
 
@@ -76,14 +83,16 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
 
     /**
      * Null until the first shared value, because these arrays take more bytes per entry than most
-     * tombstones do.
+     * tombstones do. The apply loop may set this while another thread reads an older entry. That
+     * thread sees null or a complete object, whose fields are final. Either way, its entry is not
+     * shared.
      */
     private @Nullable SharedValues shared;
 
-    private int entries;
+    private int entryCount;
 
     /** Number of main revisions that have entries here. */
-    private int mains;
+    private int mainCount;
 
     private long sharedBytes;
 
@@ -91,14 +100,14 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         this.firstMain = firstMain;
         this.firstSub = firstSub;
         this.data = new byte[dataBytes];
-        this.memory = MemorySegment.ofArray(data);
+        this.dataView = MemorySegment.ofArray(data);
         this.firstEntryOfMain = new int[entriesMax + 1];
         this.offsets = new int[entriesMax + 1];
         this.tombstones = new boolean[entriesMax];
     }
 
     boolean hasRoom(int bytes) {
-        return entries < tombstones.length && data.length - offsets[entries] >= bytes;
+        return entryCount < tombstones.length && data.length - offsets[entryCount] >= bytes;
     }
 
     /**
@@ -109,7 +118,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         if (shared == null) {
             shared = new SharedValues(tombstones.length);
         }
-        int entry = entries - 1;
+        int entry = entryCount - 1;
         shared.sources[entry] = array;
         shared.offsets[entry] = offset;
         shared.lengths[entry] = length;
@@ -122,28 +131,28 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         return values == null ? NOTHING_SHARED : values;
     }
 
-    /** Number of entries. Only for the apply thread. */
+    /** Number of entries. Only for the apply loop. */
     int entryCount() {
-        return entries;
+        return entryCount;
     }
 
     /** How much of {@link #data} is in use. */
     int dataBytes() {
-        return offsets[entries];
+        return offsets[entryCount];
     }
 
     /** Appends an entry. The caller must write its data to {@link #data} at the returned offset. */
     int append(long main, boolean tombstone, int bytes) {
-        if (main - firstMain == mains) { // the first entry of this main revision
-            firstEntryOfMain[mains] = entries;
-            MAIN_COUNT.setRelease(this, mains + 1);
+        if (main - firstMain == mainCount) { // the first entry of this main revision
+            firstEntryOfMain[mainCount] = entryCount;
+            MAIN_COUNT.setRelease(this, mainCount + 1);
         }
-        int at = offsets[entries];
-        tombstones[entries] = tombstone;
-        offsets[entries + 1] = at + bytes;
+        int at = offsets[entryCount];
+        tombstones[entryCount] = tombstone;
+        offsets[entryCount + 1] = at + bytes;
         // Increase the count last, so that whoever counts this entry also sees where its main
         // revision starts.
-        ENTRY_COUNT.setRelease(this, entries + 1);
+        ENTRY_COUNT.setRelease(this, entryCount + 1);
         return at;
     }
 
@@ -165,7 +174,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     public MemorySegment memory(int entry) {
         SharedValues values = shared();
         if (values.lengths[entry] == 0) {
-            return memory;
+            return dataView;
         }
         if ((Object) SOURCE_ELEMENT.getAcquire(values.sources, entry)
                 instanceof MemorySegment joined) {

@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * Caches the revision that a key had as of {@link #upToRevision}. Compactions and HashKV scan the
- * key bucket, and compare each old entry with that revision. Finding it means walking back through
+ * key bucket, and compare each old record with that revision. Finding it means walking back through
  * the key's later history, so this class remembers it for keys with a long history. Not
  * thread-safe.
  */

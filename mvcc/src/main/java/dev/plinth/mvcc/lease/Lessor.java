@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * check ({@link #keysToCheck}).
  *
  * <p>{@link #grant}, {@link #revoke} and {@link #checkpoint} are effects of raft entries. They run
- * on the apply thread and are deterministic; time only affects the local expiry times. Leases only
+ * in the apply loop and are deterministic; time only affects the local expiry times. Leases only
  * expire on the <em>primary</em> lessor, which is the leader's. Any thread may call the other
  * methods. All times are monotonic nanoseconds passed in by the caller, and never negative.
  *

@@ -3,7 +3,7 @@ package dev.plinth.mvcc.quota;
 /**
  * The quota of one key prefix, which the code calls a namespace: its limits and its current usage.
  *
- * <p>The apply thread writes it, and any thread may read it. Each of the two counts is exact, but a
+ * <p>The apply loop writes it, and any thread may read it. Each of the two counts is exact, but a
  * reader may see one from before a change and the other from after it.
  */
 final class NamespaceQuota {

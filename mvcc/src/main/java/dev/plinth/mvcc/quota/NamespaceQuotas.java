@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Cost.</b> Without quotas, each change reads one volatile field. With quotas, a change below
  * a limited prefix looks up the size of the old value. Counting visits every live key below the
- * prefixes once: at start, and on the apply thread when a prefix gets its first quota.
+ * prefixes once: at start, and in the apply loop when a prefix gets its first quota.
  *
- * <p>The apply thread makes all changes. Any thread may call the methods that only read.
+ * <p>The apply loop makes all changes. Any thread may call the methods that only read.
  */
 public final class NamespaceQuotas {
     /** The prefix of quota keys, in ASCII. */
@@ -136,7 +136,7 @@ public final class NamespaceQuotas {
         return new PlannedChanges(table, state);
     }
 
-    // --- the apply thread ---
+    // --- the apply loop ---
 
     /**
      * Records that the size of a key has changed.

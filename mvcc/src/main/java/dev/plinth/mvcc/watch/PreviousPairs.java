@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 public interface PreviousPairs {
     /**
      * Adds the pair that the key had before {@code modRevision} to an event. Do not call this on
-     * the apply thread, because it may have to wait for that thread's changes.
+     * the apply loop, because it may have to wait for that loop's changes.
      *
      * @param event an encoded {@code mvccpb.Event} without {@code prev_kv}
      * @return a copy with {@code prev_kv}; {@code event} itself if there was no such pair or it was

@@ -116,7 +116,7 @@ public final class WatchEvent {
     /**
      * Returns the event with {@code prev_kv}, the pair before this revision. That field is missing
      * if the key is new or the previous pair was compacted. Watchers share the array. Do not call
-     * this on the apply thread.
+     * this in the apply loop.
      */
     public byte[] encodedWithPrevious(PreviousPairs pairs) {
         return Objects.requireNonNull(encodedWithPrevious(pairs, Integer.MAX_VALUE));

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Manages all watchers of a store. A watcher has no queue, just a position: the next revision that
- * it needs. If it is in sync, the apply thread sends it new events, which are encoded once and
+ * it needs. If it is in sync, the apply loop sends it new events, which are encoded once and
  * shared. If it has fallen behind, {@link #doWork} sends it events from the history. So a slow
  * client takes only a few words of memory, no matter how far behind it is, and no one has to wait
  * for it.
@@ -227,7 +227,7 @@ public final class WatchHub {
         wakeUp.run();
     }
 
-    // --- called by the apply thread ---
+    // --- called by the apply loop ---
 
     /**
      * Sends the events of a write transaction, which has just become visible, to the watchers in

@@ -3,7 +3,7 @@ package dev.plinth.mvcc.watch;
 /**
  * Receives the events of one watch stream. The RPC layer implements it, one per stream.
  *
- * <p>Calls come from the apply thread, the thread that calls {@link WatchHub#doWork}, and threads
+ * <p>Calls come from the apply loop, the thread that calls {@link WatchHub#doWork}, and threads
  * that create watchers, but only one at a time. They must not block or call back into the hub. A
  * sink limits how many bytes it buffers. When it is full, it rejects events, and calls {@link
  * WatchStream#resume} once it has room again. Meanwhile the hub keeps the watchers' positions and

@@ -60,7 +60,7 @@ public final class Surgery {
     /**
      * Deletes all elements of a branch or leaf.
      *
-     * @return whether pages may be lost now: not used, but not in the list of free pages either
+     * @return whether pages may have leaked, so that they are neither used nor in the free list
      */
     public boolean clearPage(long page) {
         return clearElements(page, 0, TO_END);
@@ -69,7 +69,7 @@ public final class Surgery {
     /**
      * Deletes the elements of a branch or leaf from one index (inclusive) to another (exclusive).
      *
-     * @return whether pages may be lost now: not used, but not in the list of free pages either
+     * @return whether pages may have leaked, so that they are neither used nor in the free list
      */
     public boolean clearElements(long page, int from, int to) {
         try (RawPages pages = RawPages.openForWriting(disk, path);
@@ -135,8 +135,13 @@ public final class Surgery {
         return end;
     }
 
+    /** The offset of an element's header. These have the same size in branches and leaves. */
+    private static long elementOffset(int index) {
+        return LeafPage.element(0, index);
+    }
+
     private static long dataEnd(RawRun run, int index) {
-        long element = LeafPage.element(0, index);
+        long element = elementOffset(index);
         MemorySegment segment = run.segment();
         return run.flags() == PageHeader.BRANCH
                 ? BranchPage.keyOffset(segment, element) + run.key(index).length
@@ -168,7 +173,7 @@ public final class Surgery {
             }
         }
         // The data begins after the last element's header.
-        long size = LeafPage.element(0, kept.size());
+        long size = elementOffset(kept.size());
         for (Element each : kept) {
             size += each.key.length + each.value.length;
         }
@@ -181,10 +186,10 @@ public final class Surgery {
         }
         MemorySegment segment = run.segment();
         PageHeader.setCount(segment, 0, kept.size());
-        long at = LeafPage.element(0, kept.size());
+        long at = elementOffset(kept.size());
         for (int i = 0; i < kept.size(); i++) {
             Element each = kept.get(i);
-            long element = LeafPage.element(0, i);
+            long element = elementOffset(i);
             int position = (int) (at - element);
             if (isBranch) {
                 BranchPage.writeElement(segment, element, position, each.key.length, each.child);

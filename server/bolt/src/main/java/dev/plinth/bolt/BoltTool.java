@@ -60,7 +60,7 @@ public final class BoltTool {
     private static Command commands(BoltContext context) {
         return new Command("bbolt", "A simple command line tool for inspecting bbolt databases")
                 .version("bbolt version dev")
-                .requireFullNamesInTool()
+                .refuseAbbreviatedCommands()
                 .add(
                         new BoltBenchCommand(context).command(),
                         new BucketsCommand(context).command(),

@@ -137,7 +137,7 @@ public final class Command {
      * Requires the full names of all commands of the tool; call this on the root command.
      * Otherwise, a unique prefix is enough.
      */
-    public Command requireFullNamesInTool() {
+    public Command refuseAbbreviatedCommands() {
         toolNeedsFullNames = true;
         return this;
     }

@@ -108,9 +108,7 @@ final class MemberControls implements Controls {
     private Report.Running report() {
         ServerConfig config = opened.context().config();
         Set<Report.Flag> flags = EnumSet.noneOf(Report.Flag.class);
-        if (member.damage() != null
-                || opened.pageDamage().pageCount() > 0
-                || damage.text() != null) {
+        if (member.damage() != null || opened.pageDamage().pageCount() > 0 || damage.isKnown()) {
             flags.add(Report.Flag.DAMAGED);
         }
         if (config.steward().isReplica()) {

@@ -302,7 +302,7 @@ public final class Steward implements Agent {
         onStewardThread(
                 reconciler.prepare(here, now()),
                 urls -> {
-                    if (reconciler.needsQuorum(here) && here.leaderId() != 0) {
+                    if (reconciler.checksQuorumFirst(here) && here.leaderId() != 0) {
                         onStewardThread(
                                 controls.confirmQuorum(),
                                 hasQuorum -> collectReports(reconciler, urls, hasQuorum));
@@ -350,7 +350,7 @@ public final class Steward implements Agent {
      * busy, or a keyspace objects.
      */
     private void decide(Reconciler reconciler, Survey survey, long askedAt) {
-        Step step = isStopping ? new Step.Wait("") : reconciler.decide(survey, now());
+        Step step = isStopping ? Step.NOTHING_TO_DO : reconciler.decide(survey, now());
         String obstacle = obstacle(step, survey);
         if (obstacle != null) {
             if (claim != null && !(step instanceof Step.Wait)) {

@@ -226,7 +226,7 @@ public final class StewardAssembly {
         if (autopilot != null && rejoinMark.isSet()) {
             autopilot.countRepair();
         }
-        repairAttempts = damage.text() == null ? 0 : repairAttempts;
+        repairAttempts = damage.isKnown() ? repairAttempts : 0;
         Repairs repairs =
                 config.steward().repairsItself() || rejoinMark.isSet()
                         ? new Repairs(

@@ -12,7 +12,8 @@ import java.util.regex.Pattern;
  * whether it uses <em>fast commit</em>, a mode of the journal with which some kernels lose synced
  * data.
  *
- * <p>To detect fast commit, it tries these sources, best first:
+ * <p>Fast commit is off with a kernel before 5.10, and without a journal. Otherwise this class
+ * tries these sources, best first:
  *
  * <ol>
  *   <li>The feature bit in the superblock, readable by root and the group {@code disk}.
@@ -40,7 +41,8 @@ record Ext4Reader(SystemView system) {
                         .filter(option -> option.startsWith("data="))
                         .map(option -> option.substring("data=".length()))
                         .findFirst();
-        // The effective options contain a data mode exactly when there is a journal.
+        // The effective options contain a data mode exactly when there is a journal. If they are
+        // unreadable, assume a journal.
         boolean hasJournal =
                 superblock
                         .map(Ext4Superblock::hasJournal)

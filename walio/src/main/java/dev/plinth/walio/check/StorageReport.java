@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
  * problems found.
  *
  * @param facts facts about the storage
- * @param findings worst first; findings of the same level in the order of the rules
+ * @param findings worst first; findings of the same level in the order in which they are checked
  */
 public record StorageReport(StorageFacts facts, List<Finding> findings) {
     public StorageReport {

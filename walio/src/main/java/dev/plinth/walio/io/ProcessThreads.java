@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds this process's threads as the kernel sees them, including those of the virtual machine. */
+/**
+ * Finds this process's threads as the kernel sees them, including the JVM's compilers and garbage
+ * collector.
+ */
 final class ProcessThreads {
     private static final Path THREADS = Path.of("/proc/self/task");
 
@@ -16,7 +19,8 @@ final class ProcessThreads {
      * A thread that was found.
      *
      * @param id the kernel's thread id
-     * @param stat the content of its {@code stat} file: {@code ID (NAME) FIELDS…}
+     * @param stat the content of its {@code stat} file: {@code ID (NAME) FIELDS…}; empty if the
+     *     thread has just ended
      */
     record NativeThread(int id, String stat) {
         boolean hasNamePrefix(List<String> prefixes) {

@@ -186,7 +186,7 @@ public final class Backup {
         }
         long index = end.moment().index();
         if (withCopy) {
-            progress.wantedCopyIndex.accumulateAndGet(index, Math::max);
+            progress.requestedCopyIndex.accumulateAndGet(index, Math::max);
         }
         progress.wantedCheckIndex.accumulateAndGet(index, Math::max);
         progress.wantedUploadIndex.accumulateAndGet(index, Math::max);

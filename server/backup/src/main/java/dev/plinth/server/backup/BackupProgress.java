@@ -41,7 +41,7 @@ final class BackupProgress {
     final AtomicBoolean isRecheckWanted = new AtomicBoolean();
 
     /** A new full copy is wanted unless the newest one began at this index or later. */
-    final AtomicLong wantedCopyIndex = new AtomicLong();
+    final AtomicLong requestedCopyIndex = new AtomicLong();
 
     /** The last error of each kind of work that keeps failing. */
     final Map<String, String> problems = new ConcurrentSkipListMap<>();

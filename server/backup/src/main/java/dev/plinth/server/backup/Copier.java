@@ -19,11 +19,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Uploads full copies of the database to the backup. A copy consists of <em>parts</em>, and each
- * step uploads one. After a failure, only that part is repeated. The copier also resumes a copy
- * that an earlier leader has left unfinished; the parts from one leader are a <em>run</em>. It
- * copies nothing while this member's data may be corrupt. One thread uses it, for one {@link
- * WriterSession}.
+ * Uploads full copies of the database to the backup. A copy consists of <em>parts</em>. A step
+ * starts a copy, uploads one part, or completes the copy. A part whose upload fails is repeated,
+ * but a failed read of the database ends the copy. The copier also resumes a copy that an earlier
+ * leader has left unfinished; the parts from one leader are a <em>run</em>. It copies nothing while
+ * this member's data may be corrupt. One thread uses it, for one {@link WriterSession}.
  */
 final class Copier {
     /**
@@ -77,22 +77,23 @@ final class Copier {
     private boolean mayResumeDraft = true;
 
     /**
-     * Whether a copy was refused because this member's data may be corrupt. A copy then stays due,
-     * because only a successful step clears the reported failure.
+     * Whether a copy was refused because this member's data may be corrupt. That forces a copy once
+     * the alarm is gone, even if none is due. Otherwise the backup's status would keep showing the
+     * refusal, which only a successful step clears.
      */
     private boolean isRefused;
 
     /**
-     * Whether this copier holds one of {@link Backup.Shared#copyPermits}. Only a keyspace needs
-     * one.
+     * Whether this copier holds one of {@link Backup.Shared#copyPermits}, the semaphore that lets
+     * only a few of a member's keyspaces copy at once. The main store needs no permit.
      */
     private boolean hasPermit;
 
     private boolean isWaitingForPermit;
 
     /**
-     * Periodic checks of the backup decide whether a copy is due. This check ran before the latest
-     * copy was finished, so its result is outdated and must not trigger another copy.
+     * The result of the backup's periodic check that was current when the latest copy was finished.
+     * It does not know that copy, so {@link #isDue} ignores it.
      */
     private WriterSession.@Nullable CheckResult checkBeforeLastCopy;
 
@@ -143,12 +144,13 @@ final class Copier {
         }
     }
 
-    /** Whether a copy is due, but the member has too many under way. */
+    /** Whether a new copy cannot start, because other keyspaces have all permits. */
     boolean isWaitingForPermit() {
         return isWaitingForPermit;
     }
 
     private boolean tryTakePermit() {
+        // Null for the main store.
         Backup.Shared shared = context.shared();
         hasPermit = hasPermit || (shared != null && shared.copyPermits().tryAcquire());
         return hasPermit || shared == null;
@@ -182,18 +184,27 @@ final class Copier {
             job = null;
             throw new IOException(
                     "the alarm CORRUPT says that the leader may have wrong keys; copies go on"
-                            + " once it is disarmed, or a member leads that it does not suspect");
+                            + " once it is disarmed, or an unaffected member becomes the leader");
         }
         if (running == null) {
             isWaitingForPermit = !tryTakePermit();
             return !isWaitingForPermit && start();
         }
         Moment scanEnd = running.scanEnd;
-        return scanEnd == null
-                ? running.prepared.isDone() && tryTakePermit() && writePart(running)
-                : complete(running, scanEnd);
+        if (scanEnd != null) {
+            return complete(running, scanEnd);
+        }
+        if (!running.prepared.isDone() || !tryTakePermit()) {
+            return false;
+        }
+        return writePart(running);
     }
 
+    /**
+     * Whether a new copy is needed: there is none that can be restored, the last check asks for
+     * one, an operator has asked for a later one, or the newest is old and changes have followed
+     * it.
+     */
     private boolean isDue() {
         WriterSession.CheckResult lastCheck = session.lastCheck;
         if (lastCheck == null || lastCheck.equals(checkBeforeLastCopy)) {
@@ -204,7 +215,7 @@ final class Copier {
             return true;
         }
 
-        return newest.start().index() < context.progress().wantedCopyIndex.get()
+        return newest.start().index() < context.progress().requestedCopyIndex.get()
                 || (isOld(newest) && newest.end().index() < session.uploadedUpTo.moment().index());
     }
 
@@ -263,7 +274,7 @@ final class Copier {
         BackupHistory history = listing.history(listing.segment(session.segment));
         CopyDraft unfinished = newestDraft(history);
         // The changes since the start of that copy must all be encrypted with this member's key,
-        // and must lead up to this session without a gap.
+        // and must lead up to this session without a gap. Any delta that exists counts.
         if (unfinished == null
                 || !session.hasOwnKeySince(history, unfinished.start())
                 || history.lastReachable(unfinished.start(), _ -> true).index()
@@ -304,8 +315,8 @@ final class Copier {
     }
 
     /**
-     * Among the drafts that began after the newest copy, returns the one with the latest start. Of
-     * equal ones, it takes that with the most earlier runs.
+     * Among the drafts that began after the newest copy, returns the one with the latest start. If
+     * several have that start, the draft that has been resumed most often wins.
      */
     private @Nullable CopyDraft newestDraft(BackupHistory history) throws IOException {
         List<Copy> copies = history.latestCopies();
@@ -313,7 +324,8 @@ final class Copier {
         CopyDraft newest = null;
         for (BackupHistory.Stretch stretch : history.stretchesAfter(afterIndex)) {
             String segment = stretch.segment().name();
-            // A segment that has grown beyond this history may have parts from another cluster.
+            // After a restore, the old cluster may have gone on writing to this segment, beyond the
+            // point where this history branches off. Its drafts may then be that cluster's.
             boolean isWithinHistory =
                     stretch.limit() == null || stretch.isWithinLimit(stretch.segment().endIndex());
             for (String id : isWithinHistory ? archive.draftIds(segment) : List.<String>of()) {

@@ -125,7 +125,7 @@ final class CorruptionCheckScheduler {
      * Schedules the leader's periodic checks: one hashes all current keys, the other only compares
      * the hashes that compactions have computed.
      */
-    void addTo(Timers timers, Executor background) {
+    void schedulePeriodicChecks(Timers timers, Executor background) {
         long fullCheckIntervalNanos = config.maintenance().corruptCheckNanos();
         if (fullCheckIntervalNanos > 0) {
             log.info(
@@ -150,24 +150,24 @@ final class CorruptionCheckScheduler {
      * same time, but it does not wait for the other kind of check.
      *
      * <p>An idle keyspace is <em>quiescent</em>: it sends no heartbeats, and runs its timers only
-     * twice a minute. A check would wake all its members. So a store that may quiesce repeats a
-     * check of the same applied index only every few hours. It must repeat it at times, since a
-     * member may have been away, or its files may have changed.
+     * twice a minute. A check would wake all its replicas. So while a keyspace's applied index
+     * stays the same, its checks are skipped for some hours. They still run then, because a member
+     * may have been away, or a file may have been damaged.
      */
     private void schedule(Timers timers, long intervalNanos, Check check, Executor background) {
         AtomicBoolean isRunning = new AtomicBoolean();
         AtomicLong checkedIndex = new AtomicLong(-1);
         AtomicLong skipped = new AtomicLong();
-        // While the store is quiescent, the task runs at most once in QUIESCENT_INTERVAL_NANOS.
+        // Count skipped runs instead of reading a clock. In a quiescent keyspace, runs are at least
+        // QUIESCENT_INTERVAL_NANOS apart.
         long skipsMax = RECHECK_NANOS / Math.max(intervalNanos, Timers.QUIESCENT_INTERVAL_NANOS);
         timers.every(
                 intervalNanos,
                 () -> {
                     boolean isLeader = member.leaderId() == member.memberId();
-                    boolean canSkip =
-                            timers.mayQuiesce()
-                                    && checkedIndex.get() == member.appliedIndex()
-                                    && skipped.incrementAndGet() < skipsMax;
+                    boolean isUnchanged =
+                            timers.mayQuiesce() && checkedIndex.get() == member.appliedIndex();
+                    boolean canSkip = isUnchanged && skipped.incrementAndGet() < skipsMax;
                     if (isLeader && !canSkip && isRunning.compareAndSet(false, true)) {
                         if (timers.mayQuiesce()) {
                             checkedIndex.set(member.appliedIndex());

@@ -154,7 +154,7 @@ final class PeriodicTasks {
         long snapshotsMax = config.storage().snapshotsMax();
         FilePurge snapshotPurge = new FilePurge(disk, dir.snap(), "snap", snapshotsMax, log);
         FilePurge databasePurge = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
-        corruption.addTo(timers, services.threads().computations());
+        corruption.schedulePeriodicChecks(timers, services.threads().computations());
         IdleShrinker shrinker =
                 storage.openedLog().log() instanceof WalEntryLog files
                         ? new IdleShrinker(files.wal(), consensus, storage.backend())

@@ -7,16 +7,15 @@ import io.netty.util.UncheckedBooleanSupplier;
 
 /**
  * Makes Netty read from a socket into a reused 16 KiB buffer, which a {@link BufferLoan} lends,
- * unless Netty expects a larger read. Netty normally sizes a buffer by the previous reads. That
- * would split a value that comes after a few short messages, which costs a second system call and a
- * copy.
+ * unless Netty expects a larger read. Netty normally sizes a buffer by the previous reads. After a
+ * few short messages, its buffer is small, so a put of 4 KiB would need two reads and a copy.
  *
  * @param delegate decides how often to read, and the sizes of all other buffers
  */
 public record ReusedReadBufferAllocator(RecvByteBufAllocator delegate)
         implements RecvByteBufAllocator {
     @Override
-    @SuppressWarnings("deprecation") // of the interface, which has no successor yet
+    @SuppressWarnings("deprecation") // Netty deprecates Handle, but still requires it here.
     public Handle newHandle() {
         return new ReusingHandle((ExtendedHandle) delegate.newHandle());
     }
@@ -32,6 +31,7 @@ public record ReusedReadBufferAllocator(RecvByteBufAllocator delegate)
 
         @Override
         public ByteBuf allocate(ByteBufAllocator allocator) {
+            // Netty may read several times in a row, so end the previous read's loan.
             loan.end();
             ByteBuf lent =
                     delegate.guess() <= BufferLoan.BUFFER_BYTES ? loan.begin(allocator) : null;

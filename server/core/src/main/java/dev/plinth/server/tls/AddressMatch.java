@@ -7,8 +7,11 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Tests whether a client's certificate names the address from which its connection comes. The
- * components are the DNS names and IP addresses in the certificate.
+ * Tests whether a peer's certificate names the address from which its connection comes. {@code
+ * --peer-skip-client-san-verification} turns this off.
+ *
+ * @param hosts the certificate's DNS names
+ * @param addresses the certificate's IP addresses
  */
 record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
     /** The host name in lower case, and without a final dot. */
@@ -18,21 +21,23 @@ record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
     }
 
     /**
-     * Whether the certificate matches the client's address. A certificate without names and
-     * addresses matches any client. This does DNS lookups, so it blocks. As in etcd, the star in a
-     * name such as {@code *.example.com} stands for any number of labels here.
+     * Whether the certificate matches the peer's address. A certificate without names and addresses
+     * matches any peer. This does DNS lookups, so it blocks. As in etcd, the star in a name such as
+     * {@code *.example.com} stands for any number of labels here.
      */
-    boolean matches(InetAddress remote, ReverseDns names) {
+    boolean matches(InetAddress remote, ReverseDns reverseDns) {
         if (addresses.isEmpty() && hosts.isEmpty()) {
             return true;
         }
         if (addresses.contains(remote)) {
             return true;
         }
+        // Try the address's main name, then the addresses of the certificate's names, and last the
+        // address's other names.
         return !hosts.isEmpty()
-                && (coversName(names.canonicalName(remote))
+                && (coversName(reverseDns.canonicalName(remote))
                         || hosts.stream().anyMatch(host -> resolvesTo(host, remote))
-                        || names.allNames(remote).stream().anyMatch(this::coversName));
+                        || reverseDns.allNames(remote).stream().anyMatch(this::coversName));
     }
 
     private boolean coversName(String reverseName) {

@@ -57,7 +57,7 @@ class CorruptionCheckSchedulerTest {
                         member,
                         checks,
                         QuietLog.create())
-                .addTo(timers, started::add);
+                .schedulePeriodicChecks(timers, started::add);
         assertThat(timers.doWork()).isEqualTo(2);
         now.addAndGet(MINUTE);
         assertThat(timers.doWork()).isEqualTo(2);
@@ -77,7 +77,7 @@ class CorruptionCheckSchedulerTest {
                         member,
                         checks(member),
                         QuietLog.create())
-                .addTo(
+                .schedulePeriodicChecks(
                         timers,
                         check -> {
                             started.add(check);

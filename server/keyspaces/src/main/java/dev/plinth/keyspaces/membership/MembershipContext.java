@@ -19,7 +19,10 @@ interface MembershipContext {
     /** The members of the cluster. */
     ClusterView members();
 
-    /** Returns a keyspace's group; null unless its replica runs here. */
+    /**
+     * Returns the raft group of the keyspace that has this cluster ID; null unless its replica runs
+     * here.
+     */
     @Nullable RaftGroup group(long clusterId);
 
     /** Whether this member's replica of a keyspace is neither running nor starting. */
@@ -45,14 +48,16 @@ interface MembershipContext {
     /** Completes when the catalog and the members here are current. Needs a quorum. */
     CompletionStage<Void> catchUp();
 
+    /**
+     * Sets or clears the catalog's mark that a member is about to be removed. The mark makes the
+     * keyspaces remove their replicas on that member first.
+     */
     CompletionStage<Void> setLeaving(long memberId, boolean isLeaving);
 
     /** Removes a member from the cluster, with the same checks as an operator's call. */
     CompletionStage<?> remove(long memberId);
 
-    /**
-     * Returns the ID of the member that a replica is on; 0 if that is none of the known members.
-     */
+    /** Returns the ID of the member that a replica is on; 0 if no known member has it. */
     default long memberOf(long replicaId) {
         for (long id : members().members().keySet()) {
             if (ReplicaIds.isOnMember(replicaId, id)) {

@@ -112,7 +112,7 @@ final class TenantWatchLimiter implements WatchLimiter {
         if (!isLong(bytes)) {
             return fitOrBorrow(withPrevKv ? bytes + prevKvBytesMaxWhenFull(bytes) : bytes);
         }
-        if (!connection.checkLimitOrAddWaiter(
+        if (!connection.hasRoomOrAddWaiter(
                 memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR, retry)) {
             return null;
         }

@@ -69,7 +69,8 @@ record InitialFiles(
                 RestoredDatabase.keepOnlyContent(transaction, version.clusterVersion());
                 // The log's two entries add the founder and set the version. They count as applied,
                 // so that the founder leads at once.
-                RestoredDatabase.setMembers(transaction, founders, /* appliedIndex= */ 2);
+                RestoredDatabase.setMembersAndAppliedEntry(
+                        transaction, founders, /* appliedIndex= */ 2);
             });
         }
         InitialLogFiles.writeForEmptyCluster(
@@ -101,7 +102,8 @@ record InitialFiles(
                     requireEtcdDatabaseOfKnownVersion(transaction);
                     RestoredDatabase.keepOnlyContent(transaction, version.clusterVersion());
                     // The log's only entry adds the founder.
-                    RestoredDatabase.setMembers(transaction, founders, /* appliedIndex= */ 1);
+                    RestoredDatabase.setMembersAndAppliedEntry(
+                            transaction, founders, /* appliedIndex= */ 1);
                 });
             }
             // Copy the database without its free pages. They may still have data of the source

@@ -129,7 +129,8 @@ public final class StoppedReplicas {
         try (Database opened = Database.open(disk, database, DATABASE_OPTIONS)) {
             opened.update(change -> {
                 RestoredDatabase.keepOnlyContent(change, start.version().clusterVersion());
-                RestoredDatabase.setMembers(change, start.voters(), start.index(), start.term());
+                RestoredDatabase.setMembersAndAppliedEntry(
+                        change, start.voters(), start.index(), start.term());
             });
             opened.checkpoint();
         }

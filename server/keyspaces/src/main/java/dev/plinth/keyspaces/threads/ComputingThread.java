@@ -6,9 +6,9 @@ import java.util.function.DoubleSupplier;
 import java.util.function.LongConsumer;
 
 /**
- * A thread for long computations: hashes, defragmentations and {@code plinth ctl du}. Any number of
- * keyspaces may run one at the same time. The more of these threads are working, the longer each
- * one pauses, so that together they use only a few cores.
+ * A thread for long computations: hashes, defragmentations and {@code plinth ctl du}. Many
+ * keyspaces may compute at once, each on its own thread. The more of these threads are working, the
+ * longer each one pauses, so that together they use only a few cores.
  */
 final class ComputingThread extends Thread implements Paced {
     /** The thread works for at least this long between two pauses. */
@@ -43,6 +43,8 @@ final class ComputingThread extends Thread implements Paced {
     public void giveWay() {
         long workedNanos = Math.min(clock.monotonicNanos() - burstStartNanos, BURST_NANOS_MAX);
         if (workedNanos >= BURST_NANOS_MIN) {
+            // With n threads per core, each may work 1/n of the time, so it pauses n - 1 times as
+            // long as it has worked.
             pause.accept((long) (workedNanos * Math.max(0, threadsPerCore.getAsDouble() - 1)));
             burstStartNanos = clock.monotonicNanos();
         }

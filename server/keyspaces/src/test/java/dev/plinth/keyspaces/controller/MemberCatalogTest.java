@@ -77,7 +77,7 @@ class MemberCatalogTest {
             assertThat(StoredCatalog.live(StoredCatalog.read(change.root())))
                     .extracting(Keyspace::clusterId)
                     .containsExactly(12L, 10L);
-            RestoredDatabase.setMembers(change, MEMBERS, 2);
+            RestoredDatabase.setMembersAndAppliedEntry(change, MEMBERS, 2);
             StoredCatalog.restore(change.root(), 77, Set.of(1L), Map.of(10L, 20L));
             change.commit();
         }
@@ -99,7 +99,8 @@ class MemberCatalogTest {
         assertThat(run().catalog().keyspaces()).hasSize(2).noneMatch(Keyspace::isOrphan);
 
         try (Database restored = database()) {
-            restored.update(change -> RestoredDatabase.setMembers(change, MEMBERS, 1));
+            restored.update(
+                    change -> RestoredDatabase.setMembersAndAppliedEntry(change, MEMBERS, 1));
         }
         run(new CatalogChange.Create("new", 12, Address.NONE, 0, 1, 0, 0));
         CatalogStore later = run();

@@ -54,6 +54,7 @@ public final class PeerProcess extends MemberProcess {
      *
      * @param serverName the name of the server under test, which all its members share
      * @param number the member's number, from 1
+     * @param dataParentDir the folder in which the member gets its data directory
      * @param advertisedPeerPort the port that the other members dial
      * @param clientTls how to connect to the member; null for plain text
      * @param reaper ends the member if the benchmark is killed
@@ -61,8 +62,8 @@ public final class PeerProcess extends MemberProcess {
     PeerProcess(
             String serverName,
             int number,
-            Path folder,
-            Path logs,
+            Path dataParentDir,
+            Path logDir,
             String host,
             int clientPort,
             int advertisedPeerPort,
@@ -71,12 +72,12 @@ public final class PeerProcess extends MemberProcess {
             throws IOException {
         super(
                 serverName + number,
-                folder.resolve(serverName + number + ".etcd"),
-                logs.resolve(serverName + number + ".log"),
+                dataParentDir.resolve(serverName + number + ".etcd"),
+                logDir.resolve(serverName + number + ".log"),
                 clientPort);
         this.serverName = serverName;
         this.host = host;
-        this.deviceStatistics = ResourceLimits.deviceOf(folder).resolve("stat");
+        this.deviceStatistics = ResourceLimits.deviceOf(dataParentDir).resolve("stat");
         this.advertisedPeerPort = advertisedPeerPort;
         this.clientTls = clientTls;
         this.reaper = reaper;
@@ -128,7 +129,7 @@ public final class PeerProcess extends MemberProcess {
     }
 
     /**
-     * Stops the server with a signal, as an operator does, and starts it again with its data.
+     * Stops the member with a signal, as an operator does, and starts it again with its data.
      *
      * @return nanoseconds from the start of the process until its log says that it is ready
      * @throws IOException if it does not start
@@ -165,7 +166,7 @@ public final class PeerProcess extends MemberProcess {
     public void takeOver() throws IOException, InterruptedException {
         ProcessHandle old =
                 ProcessHandle.of(pid())
-                        .orElseThrow(() -> new IOException(serverName + " has exited"));
+                        .orElseThrow(() -> new IOException(memberName() + " has exited"));
         Process next = launch(prepareNextProcess("--take-over"));
         try {
             // Wait for an exit, because polling the log would take processor time from the servers.
@@ -185,7 +186,7 @@ public final class PeerProcess extends MemberProcess {
     }
 
     /**
-     * Removes the files of the stopped server from the page cache, as a restart of the machine
+     * Removes the files of the stopped member from the page cache, as a restart of the machine
      * does.
      */
     void dropCache() throws IOException {
@@ -204,7 +205,7 @@ public final class PeerProcess extends MemberProcess {
         return dataDir().resolve("member/snap/db");
     }
 
-    /** Starts the stopped server, and returns the nanoseconds until it is ready. */
+    /** Starts the stopped member, and returns the nanoseconds until it is ready. */
     long timedStart() throws IOException, InterruptedException {
         long start = System.nanoTime();
         startAgain();

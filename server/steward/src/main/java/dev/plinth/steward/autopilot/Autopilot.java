@@ -157,7 +157,7 @@ public final class Autopilot implements Reconciler {
             }
             dueTasks.remove(task);
         }
-        return new Step.Wait("");
+        return Step.NOTHING_TO_DO;
     }
 
     /**

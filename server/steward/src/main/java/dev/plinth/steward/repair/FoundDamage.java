@@ -30,6 +30,11 @@ public final class FoundDamage {
         return text;
     }
 
+    /** Whether damage has been found, and has not been repaired or disproved since. */
+    public boolean isKnown() {
+        return text != null;
+    }
+
     void record(String damage) {
         log.error("found damaged files while running", "error", damage);
         text = damage;

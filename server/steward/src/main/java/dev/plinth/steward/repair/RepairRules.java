@@ -63,7 +63,7 @@ record RepairRules(Survey survey) {
         // A member has no name until it has started.
         boolean isUnused = survey.hasQuorum() && listed.isLearner() && listed.name().isEmpty();
         return (wantedId == 0 ? isUnused : listed.id() == wantedId)
-                ? new Step.Wait("")
+                ? Step.NOTHING_TO_DO
                 : new Step.Remove(listed, "its files are damaged");
     }
 }

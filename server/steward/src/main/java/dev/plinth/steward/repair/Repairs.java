@@ -269,7 +269,7 @@ public final class Repairs implements Reconciler {
         return now >= nextSurveyAtNanos
                 && (!requests.isEmpty()
                         || wantsPromotion
-                        || damage.text() != null
+                        || damage.isKnown()
                         || owedRepairsOfListedMembers(here).findAny().isPresent());
     }
 
@@ -370,13 +370,13 @@ public final class Repairs implements Reconciler {
      * repair.
      */
     private Step ownStep(Survey survey, long now) {
-        if (damage.text() != null) {
+        if (damage.isKnown()) {
             return markAndRestartIfSafe(survey, now);
         }
         ClusterMember self = survey.here().member(survey.here().selfId());
         return wantsPromotion && self != null && self.isLearner()
                 ? new Step.Promote(self)
-                : new Step.Wait("");
+                : Step.NOTHING_TO_DO;
     }
 
     /**
@@ -422,12 +422,12 @@ public final class Repairs implements Reconciler {
         restartUnsafe.setReason(Objects.requireNonNullElse(objection, ""));
         if (objection != null) {
             restartPostponed.setReason("");
-            return new Step.Wait("");
+            return Step.NOTHING_TO_DO;
         }
         if (now < restartAtNanos) {
             restartPostponed.setReason(
                     restartAtNanos == Long.MAX_VALUE ? "" : "the other members have just refused");
-            return new Step.Wait("");
+            return Step.NOTHING_TO_DO;
         }
         try {
             damage.writeMark();
@@ -435,20 +435,20 @@ public final class Repairs implements Reconciler {
         } catch (IOException e) {
             // The disk may be full. The damaged files still work, so a later turn tries again.
             cannotMarkDamage.setReason(String.valueOf(e.getMessage()));
-            return new Step.Wait("");
+            return Step.NOTHING_TO_DO;
         }
     }
 
     @Override
     public Stream<LoggedCondition> conditions() {
-        return damage.text() == null
-                ? Stream.of(promotionPending)
-                : Stream.of(restartUnsafe, restartPostponed, cannotMarkDamage);
+        return damage.isKnown()
+                ? Stream.of(restartUnsafe, restartPostponed, cannotMarkDamage)
+                : Stream.of(promotionPending);
     }
 
     @Override
     public void onWait(String reason, long now) {
-        if (currentRequest == null && damage.text() == null) {
+        if (currentRequest == null && !damage.isKnown()) {
             promotionPending.setReason(wantsPromotion ? reason : "");
         } else if (currentRequest == null && !reason.isEmpty()) {
             restartPostponed.setReason(reason);

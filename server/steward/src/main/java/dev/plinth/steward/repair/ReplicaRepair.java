@@ -24,22 +24,23 @@ public final class ReplicaRepair implements Reconciler {
 
     @Override
     public boolean isDue(LocalState here, long now) {
-        return damage.text() != null;
+        return damage.isKnown();
     }
 
     @Override
-    public boolean needsQuorum(LocalState here) {
+    public boolean checksQuorumFirst(LocalState here) {
+        // A damaged replica may have stopped applying entries, so its read would only time out.
         return false;
     }
 
     @Override
     public Step decide(Survey survey, long now) {
-        return damage.text() == null ? new Step.Wait("") : new Step.Restart();
+        return damage.isKnown() ? new Step.Restart() : Step.NOTHING_TO_DO;
     }
 
     @Override
     public Stream<LoggedCondition> conditions() {
-        return damage.text() == null ? Stream.empty() : Stream.of(repairBlocked);
+        return damage.isKnown() ? Stream.of(repairBlocked) : Stream.empty();
     }
 
     @Override

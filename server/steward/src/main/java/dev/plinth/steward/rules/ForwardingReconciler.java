@@ -31,8 +31,8 @@ abstract class ForwardingReconciler implements Reconciler {
     }
 
     @Override
-    public boolean needsQuorum(LocalState here) {
-        return inner.needsQuorum(here);
+    public boolean checksQuorumFirst(LocalState here) {
+        return inner.checksQuorumFirst(here);
     }
 
     @Override

@@ -28,7 +28,7 @@ public interface Reconciler {
     boolean isDue(LocalState here, long now);
 
     /** Whether the survey begins with a linearizable read, which is slow if there is no quorum. */
-    default boolean needsQuorum(LocalState here) {
+    default boolean checksQuorumFirst(LocalState here) {
         return true;
     }
 

@@ -53,7 +53,8 @@ public record Safety(Survey survey) {
         String objection =
                 switch (step) {
                     case Step.Remove(ClusterMember member, _) -> objectionToRemoval(member);
-                    case Step.Restart() -> objectionToRepair(survey.newestView(), here().selfId());
+                    case Step.Restart() ->
+                            objectionToRepair(survey.leaderOrOwnReport(), here().selfId());
                     case Step.Stop() -> objectionToStop();
                     case Step.AddLearner _ ->
                             objectionToNewLearner(here().ownReport(), /* replacedId= */ 0);
@@ -169,7 +170,7 @@ public record Safety(Survey survey) {
         Stream<ClusterMember> learner =
                 step instanceof Step.Promote(ClusterMember one) ? Stream.of(one) : Stream.empty();
         Report.Running view =
-                step instanceof Step.Restart ? survey.newestView() : here().ownReport();
+                step instanceof Step.Restart ? survey.leaderOrOwnReport() : here().ownReport();
         return Stream.concat(view.voters().stream(), learner)
                 .anyMatch(member -> isUp(member) && !hasStoredRecentEntry(member));
     }

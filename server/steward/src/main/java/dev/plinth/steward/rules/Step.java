@@ -5,10 +5,10 @@ import java.util.List;
 
 /** Everything that a steward can do to its cluster. */
 public sealed interface Step {
-    /**
-     * Does nothing for now. The reason says what is in the way, and is empty if there is nothing to
-     * do.
-     */
+    /** A wait without a reason, because nothing needs to be done. */
+    Wait NOTHING_TO_DO = new Wait("");
+
+    /** Does nothing for now. The reason says what is in the way. */
     record Wait(String reason) implements Step {}
 
     /** A step that changes who votes or who leads. */

@@ -89,7 +89,7 @@ public final class PodShutdownGuard implements Reconciler {
     }
 
     @Override
-    public boolean needsQuorum(LocalState here) {
+    public boolean checksQuorumFirst(LocalState here) {
         return false;
     }
 
@@ -119,7 +119,7 @@ public final class PodShutdownGuard implements Reconciler {
         }
         if (removalDeadline != NEVER) {
             // A pod that has to leave keeps voting until the leader has removed it.
-            return new Step.Wait("");
+            return Step.NOTHING_TO_DO;
         }
         // Stop at once if waiting cannot help. If the size is unknown, the Helm release or its
         // namespace may have been deleted.
@@ -128,7 +128,7 @@ public final class PodShutdownGuard implements Reconciler {
                 || leaderlessNanos > LEADERLESS_NANOS_MAX
                 || !new Safety(survey).isWorthDelayingStop()) {
             mayStop.complete(null);
-            return new Step.Wait("");
+            return Step.NOTHING_TO_DO;
         }
         // The steward takes this step once the others keep a quorum, and then calls onStepEnded().
         return new Step.Stop();

@@ -71,7 +71,7 @@ public final class StatefulSetReconciler implements Reconciler {
     }
 
     @Override
-    public boolean needsQuorum(LocalState here) {
+    public boolean checksQuorumFirst(LocalState here) {
         return here.ownReport().isLeader();
     }
 
@@ -138,7 +138,7 @@ public final class StatefulSetReconciler implements Reconciler {
                 || !survey.hasQuorum()
                 || size == null
                 || size.wanted() == 0) {
-            return new Step.Wait("");
+            return Step.NOTHING_TO_DO;
         }
         Step step = new LeaderRules(setState, size, survey).decide();
         if (!(step instanceof Step.Wait) || isChangeUnderWay(survey, size)) {

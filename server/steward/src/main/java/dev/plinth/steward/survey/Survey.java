@@ -9,35 +9,42 @@ import java.util.stream.Stream;
  * The facts from which the steward's rules decide: this member's own state, and the reports that it
  * has just collected from the others.
  *
- * @param here this member's state from before the others were asked. So each member that it lists
- *     was added before that member's report was made
+ * @param here this member's state. It is read before the others are asked, so no report is older
+ *     than its list of members
  * @param hasQuorum whether a linearizable read passed first. This member has then applied all that
  *     was committed when the survey began
- * @param recentIndex the log index that a member must have stored to count as working. The steward
- *     makes two surveys before it takes a step. In the first, this is an earlier commit index,
- *     whose age is between half an election timeout and a whole one. In the second, it is an index
- *     that did not exist during the first
+ * @param recentIndex a member counts as working if it has stored this log index. The steward makes
+ *     two surveys before it takes a step. The first uses what was committed half an election
+ *     timeout to a whole one ago, which every healthy member has. The steward then writes a probe
+ *     entry, and the second survey uses the index from {@code WriteProbe.requiredIndex}. A member
+ *     that has stored the probe has a disk that works now
  */
 public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Reports reports) {
 
     /**
-     * Returns the report with the newest list of members: the leader's if that is complete, and
-     * otherwise this member's own. The leader's is preferred because a damaged member may have
-     * stopped applying entries, and then misses later changes of the membership.
+     * Returns the leader's report, or this member's own if the leader has given none that can be
+     * used. The leader's list of members is preferred because a damaged member may have stopped
+     * applying entries, and then misses later changes of the membership.
      */
-    public Report.Running newestView() {
+    public Report.Running leaderOrOwnReport() {
         return reports.running().stream()
-                // Only an incomplete report, of release 0.3.0, has 0 as learnersMax.
+                // A report of release 0.3.0 lacks learnersMax, which then reads as 0. With
+                // --max-learners=0, this skips the leader too, but no repair is possible then.
                 .filter(other -> other.isLeader() && other.learnersMax() > 0)
                 .filter(other -> other.clusterId() == here.ownReport().clusterId())
                 .findFirst()
                 .orElse(here.ownReport());
     }
 
-    /** The members that this one knows and, if it may have stalled, those that were added since. */
+    /**
+     * The members that this member knows. If it is damaged, it may have missed additions, so this
+     * includes the members that only the leader lists.
+     */
     private Stream<ClusterMember> members() {
         Report.Running view =
-                here.ownReport().hasFlag(Report.Flag.DAMAGED) ? newestView() : here.ownReport();
+                here.ownReport().hasFlag(Report.Flag.DAMAGED)
+                        ? leaderOrOwnReport()
+                        : here.ownReport();
         return Stream.concat(
                 here.members().stream(),
                 view.members().stream().filter(each -> here.member(each.id()) == null));
@@ -75,10 +82,9 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
     }
 
     /**
-     * How far a member has stored the log, according to its own report or a leader's. A commit
-     * index proves nothing, since it rises even if the disk has failed. Empty if neither of the two
-     * reports the stored index. etcd never reports it. In release 0.4.0, a member reports only its
-     * own index, and only with the autopilot.
+     * The highest index that a member is known to have stored, from its own report or a leader's;
+     * empty if it is unknown, as for an etcd. The member's commit index would prove nothing,
+     * because it rises even if the disk has failed.
      */
     public OptionalLong storedIndex(long id) {
         Stream<Long> stored =
@@ -87,7 +93,8 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
                                 others().map(Report.Running::storedIndexes))
                         .filter(indexes -> indexes.containsKey(id))
                         .map(indexes -> indexes.get(id));
-        // A member only applies what it has stored.
+        // Release 0.4.0 reports no stored indexes, but its autopilot reports the applied index.
+        // That is a lower bound, because a member applies only what it has stored.
         Stream<Long> applied =
                 autopilots()
                         .filter(autopilot -> autopilot.memberId() == id)

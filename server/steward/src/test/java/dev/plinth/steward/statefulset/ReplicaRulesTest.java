@@ -187,7 +187,7 @@ class ReplicaRulesTest {
     @Test
     void aPromotedReplicaIsLeftAlone() {
         members.add(SimulatedSet.pod(9, PodNames.convertReplicaNumber(0), false));
-        assertThat(lead()).isEqualTo(new Step.Wait(""));
+        assertThat(lead()).isEqualTo(Step.NOTHING_TO_DO);
     }
 
     @Test

@@ -5,11 +5,11 @@ import dev.plinth.api.etcdserverpb.WatchResponse;
 /** An update from a watch. */
 public sealed interface WatchUpdate {
     /**
-     * Events or, if there are none, the confirmation that all events up to the header's revision
+     * Events, or a progress notification, which says that all events up to the header's revision
      * were sent.
      */
     record Received(WatchResponse response) implements WatchUpdate {
-        /** Whether this is such a confirmation, by the same rule as in etcd's client. */
+        /** Whether this is a progress notification, by the same rule as in etcd's client. */
         public boolean isProgress() {
             return response.getEventsCount() == 0
                     && response.getCompactRevision() == 0
@@ -20,7 +20,8 @@ public sealed interface WatchUpdate {
     /**
      * The watch has ended.
      *
-     * @param response the server's last response
+     * @param response the server's last response; if the call has failed, an empty one with only
+     *     {@code canceled} set
      */
     record Ended(WatchResponse response, String reason) implements WatchUpdate {}
 }

@@ -1,4 +1,7 @@
-/** The client for the tools. It adds etcdctl's behaviour and messages to the client engine. */
+/**
+ * The client for the tools. It adds etcdctl's behaviour and messages to {@code
+ * dev.plinth.client.engine}.
+ */
 @NullMarked
 package dev.plinth.tools.client;
 

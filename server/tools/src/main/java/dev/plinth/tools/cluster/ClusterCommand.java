@@ -53,7 +53,7 @@ public final class ClusterCommand {
                         .plinthVersion();
         // This parent is never run. It puts "plinth" before the command in usage lines, and its
         // subcommands inherit its rules: no abbreviations, and exit code 2 for wrong usage.
-        new Command("plinth", "").requireFullNamesInTool().strict().add(root);
+        new Command("plinth", "").refuseAbbreviatedCommands().strict().add(root);
         root.add(
                 upCommand(),
                 new Command("status", "Shows the members")

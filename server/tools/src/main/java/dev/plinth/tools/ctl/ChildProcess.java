@@ -20,11 +20,11 @@ import java.util.function.Consumer;
 
 /**
  * Runs the user's program for {@code ctl lock} and {@code ctl watch}. As with etcdctl, the program
- * gets no input and inherits this process's output streams. So the command ends exactly when the
- * program does, even if the reader of the output has gone or a daemon keeps the streams open.
+ * gets no input and inherits this process's output streams. So {@link #run} returns as soon as the
+ * program exits, even if the reader of the output has gone or a daemon keeps the streams open.
  *
  * <p>If the command runs inside another Java program, the output is copied to the command's console
- * instead.
+ * instead, and the user's program inherits that process's input.
  */
 final class ChildProcess {
     private static final int BUFFER_BYTES = 8192;
@@ -95,6 +95,7 @@ final class ChildProcess {
     ExitStatus run(Console console) throws IOException {
         console.flush();
         ChildProgram program = start(console.usesProcessStreams());
+        // If the program inherits the output, both streams are empty, and the copying ends at once.
         Thread stderrCopier =
                 Thread.ofVirtual().start(() -> copy(program.errors(), console::writeError));
         copy(

@@ -8,8 +8,8 @@ import java.io.InputStream;
 import java.util.List;
 
 /**
- * {@code plinth dump-db}: prints a database as text, in the format of etcd's own tool. It changes
- * nothing.
+ * {@code plinth dump-db}: prints a database as text, in the format of {@code etcd-dump-db}. It
+ * changes nothing.
  */
 public final class DumpDb {
     private DumpDb() {}
@@ -25,7 +25,7 @@ public final class DumpDb {
                                 "dump-db",
                                 "Prints the contents of a database file, given by its path or its"
                                         + " data directory.")
-                        .requireFullNamesInTool()
+                        .refuseAbbreviatedCommands()
                         .add(
                                 new HashCommand(context).command(),
                                 new IterateBucketCommand(context).command(),

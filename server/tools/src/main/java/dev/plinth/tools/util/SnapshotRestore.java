@@ -419,7 +419,7 @@ record SnapshotRestore(UtilContext context) {
             long appliedIndex,
             long bump) {
         context.log().info("Trimming membership information from the backend...");
-        RestoredDatabase.setMembers(transaction, members, appliedIndex);
+        RestoredDatabase.setMembersAndAppliedEntry(transaction, members, appliedIndex);
         Bucket meta = transaction.createBucketIfMissing(SchemaBucket.META.nameBytes());
         if (bump != 0) {
             byte[] latest = addBumpEntry(transaction, bump);

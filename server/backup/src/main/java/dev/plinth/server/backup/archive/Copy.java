@@ -12,7 +12,11 @@ import org.jspecify.annotations.Nullable;
  * A full copy of the database in the backup. The database is read while clients write, so the copy
  * is only complete together with the changes from {@code start} to {@code end}. Its rows are stored
  * in objects called <em>parts</em>. After all parts and those changes, one more object is written,
- * which marks the copy as complete.
+ * which marks the copy as complete. Its name is {@code
+ * SEGMENT/copies/END_START_RUNID_PARTS[_resumed]}.
+ *
+ * <p>An interrupted copy can be resumed, also by another member. Each attempt writes one
+ * <em>run</em> of parts.
  *
  * @param start the moment before the first part was read
  * @param end the moment after the last part was read: the first that this copy can restore
@@ -87,7 +91,8 @@ public record Copy(Moment start, Moment end, Run lastRun, List<Run> earlierRuns)
 
     /**
      * Parses an object's name; null if it is not that of a copy. The result has no earlier runs,
-     * because the name does not list them.
+     * because the name does not list them. If the name ends in {@link #RESUMED}, the result is
+     * therefore incomplete until the caller adds them from the object's content.
      */
     static @Nullable Copy of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());

@@ -21,14 +21,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class BranchPuts {
     /**
-     * The size of one pair, or the total of several. {@code keyBytes} includes the overhead of each
-     * decoded pair's Java objects.
+     * The size of one pair, or the total of several. The overhead is that of a decoded pair's Java
+     * objects.
      */
-    private record Size(long keyBytes, long valueBytes) {
+    private record Size(long keyAndOverheadBytes, long valueBytes) {
         static final Size NONE = new Size(0, 0);
 
         long bytes(RangeRequest range) {
-            return keyBytes + (range.getKeysOnly() ? 0 : valueBytes);
+            return keyAndOverheadBytes + (range.getKeysOnly() ? 0 : valueBytes);
         }
     }
 
@@ -59,6 +59,7 @@ final class BranchPuts {
 
     /** The most that these puts add to the memory for a range's response. */
     long returnedBytes(RangeRequest range) {
+        // A range at a given revision cannot see the puts of its own transaction.
         if (range.getCountOnly() || range.getRevision() > 0) {
             return 0;
         }
@@ -75,6 +76,7 @@ final class BranchPuts {
                 bytesUpTo(last, range) - bytesUpTo(totals.lowerEntry(range.getKey()), range);
         long pairsMax =
                 range.getLimit() > 0 ? Math.min(range.getLimit(), totals.size()) : totals.size();
+        // The difference is negative if the range's end is below its key.
         return Math.clamp(bytesInRange, 0, pairsMax * largest.bytes(range));
     }
 
@@ -93,7 +95,10 @@ final class BranchPuts {
         for (Map.Entry<ByteString, Size> entry : all.entrySet()) {
             Size pair = entry.getValue();
             largest = max(largest, pair);
-            sum = new Size(sum.keyBytes() + pair.keyBytes(), sum.valueBytes() + pair.valueBytes());
+            sum =
+                    new Size(
+                            sum.keyAndOverheadBytes() + pair.keyAndOverheadBytes(),
+                            sum.valueBytes() + pair.valueBytes());
             entry.setValue(sum);
         }
         runningTotals = all;
@@ -108,9 +113,12 @@ final class BranchPuts {
         for (RequestOp op : ops) {
             if (op.hasRequestPut()) {
                 PutRequest put = op.getRequestPut();
-                long keyBytes = (long) put.getKey().size() + RangeSize.DECODED_PAIR_OVERHEAD_BYTES;
+                long keyAndOverheadBytes =
+                        (long) put.getKey().size() + RangeSize.DECODED_PAIR_OVERHEAD_BYTES;
                 pairs.merge(
-                        put.getKey(), new Size(keyBytes, put.getValue().size()), BranchPuts::max);
+                        put.getKey(),
+                        new Size(keyAndOverheadBytes, put.getValue().size()),
+                        BranchPuts::max);
             } else if (op.hasRequestTxn()) {
                 collect(op.getRequestTxn().getSuccessList(), pairs);
                 collect(op.getRequestTxn().getFailureList(), pairs);
@@ -120,6 +128,7 @@ final class BranchPuts {
 
     private static Size max(Size a, Size b) {
         return new Size(
-                Math.max(a.keyBytes(), b.keyBytes()), Math.max(a.valueBytes(), b.valueBytes()));
+                Math.max(a.keyAndOverheadBytes(), b.keyAndOverheadBytes()),
+                Math.max(a.valueBytes(), b.valueBytes()));
     }
 }

@@ -5,16 +5,16 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Counts the bytes of long watch messages that one connection's client has not read yet, whether
- * they are queued or already sent. While the count is above a limit, a keyspace's watch streams on
- * that connection register here and wait. Any thread.
+ * Counts the bytes of large watch messages (see {@code TenantWatchLimiter}) that one connection's
+ * client has not read yet, whether they are queued or already sent. While the count is above a
+ * limit, a keyspace's watch streams on that connection register here and wait. Any thread.
  */
 public final class ConnectionBacklog {
     private final Set<Runnable> waiters = new LinkedHashSet<>();
     private long bytes;
 
     /**
-     * The limit of the latest call of {@link #checkLimitOrAddWaiter}, which applies to all waiters.
+     * The limit of the latest call of {@link #hasRoomOrAddWaiter}, which applies to all waiters.
      */
     private long latestBytesMax;
 
@@ -25,7 +25,7 @@ public final class ConnectionBacklog {
      * @param waiter runs once, when the count has fallen to the limit that was last passed to this
      *     method
      */
-    public synchronized boolean checkLimitOrAddWaiter(long bytesMax, Runnable waiter) {
+    public synchronized boolean hasRoomOrAddWaiter(long bytesMax, Runnable waiter) {
         latestBytesMax = bytesMax;
         if (bytes > bytesMax) {
             waiters.add(waiter);

@@ -44,9 +44,9 @@ public record WatchBody(
     }
 
     /**
-     * The events' bytes if they are in a single array: {@code joined}, or the only event. Other
-     * watchers share this array, and the body ends with it. Null if the events are in several
-     * arrays.
+     * The array that forms the last bytes of the encoded body, so that the transport can send it
+     * without a copy: {@code joined}, or the only event without its tag and length. Other watchers
+     * share this array. Null if the events are in several arrays.
      */
     byte @Nullable [] sharedEventBytes() {
         return joined == null && events.size() == 1 ? events.getFirst() : joined;

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The cluster's alarms: which member ran out of space, and which one is corrupt.
  *
- * <p>The apply thread changes them within an entry; any thread may read them. They are stored in
+ * <p>The apply loop changes them within an entry; any thread may read them. They are stored in
  * bucket {@code alarm}, with the encoded {@code AlarmMember} as the key and an empty value.
  *
  * <p>This class also records whether the autopilot, Plinth's automatic maintenance, is paused. The

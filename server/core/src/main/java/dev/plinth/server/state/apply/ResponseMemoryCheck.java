@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Checks that there is memory for the key-value pairs in the response to a write, before they are
  * copied. Their memory was reserved before the write was proposed, but other writes may have made
- * them larger since. Only the apply thread may use this class.
+ * them larger since. Only the apply loop may use this class.
  */
 final class ResponseMemoryCheck {
     /**

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * must not depend on whether these pairs are on a damaged page, or on whether there is memory for
  * them; see {@link #takeDamagedPage} and {@link ResponseMemoryCheck}.
  *
- * <p>Writes run on the apply thread, reads on any thread.
+ * <p>Writes run in the apply loop, reads on any thread.
  */
 public final class TxnExecutor {
     private final Lessor lessor;

@@ -39,8 +39,8 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
- * Executes the log entries that manage users, roles and authentication. Only the apply thread may
- * use this class.
+ * Executes the log entries that manage users, roles and authentication. Only the apply loop may use
+ * this class.
  */
 public final class AuthApplier {
     private static final Comparator<ByteString> ORDER =

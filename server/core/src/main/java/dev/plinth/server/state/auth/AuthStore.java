@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  * The users, the roles, and whether authentication is on, as stored in the database. This class
  * also identifies callers, and checks their passwords and permissions.
  *
- * <p>Only the apply thread changes the stored data, while it applies a log entry. Each change
- * creates a new immutable state. Any thread may check permissions. The results depend only on this
- * state, so all members make the same decisions when applying.
+ * <p>Only the apply loop changes the stored data, while it applies a log entry. Each change creates
+ * a new immutable state. Any thread may check permissions. The results depend only on this state,
+ * so all members make the same decisions when applying.
  *
  * <pre>
  *  auth       authEnabled -> 01 | 00      authRevision -> u64, big-endian, from 1

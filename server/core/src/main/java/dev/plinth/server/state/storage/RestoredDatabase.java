@@ -22,7 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Changes the database from a saved snapshot, so that it belongs to a new cluster. */
+/** Edits a database that was restored from a snapshot, so that it belongs to a new cluster. */
 public final class RestoredDatabase {
     private static final byte[] CLUSTER_VERSION =
             "clusterVersion".getBytes(StandardCharsets.US_ASCII);
@@ -48,16 +48,16 @@ public final class RestoredDatabase {
      *
      * @param appliedIndex the last entry of the new log, which {@link InitialLogFiles} writes
      */
-    public static void setMembers(
+    public static void setMembersAndAppliedEntry(
             WriteTransaction txn, ClusterView initialMembers, long appliedIndex) {
-        setMembers(txn, initialMembers, appliedIndex, InitialLogFiles.TERM);
+        setMembersAndAppliedEntry(txn, initialMembers, appliedIndex, InitialLogFiles.TERM);
     }
 
     /**
      * Replaces the members and the last applied entry, for a log whose first term is not {@link
      * InitialLogFiles#TERM}.
      */
-    public static void setMembers(
+    public static void setMembersAndAppliedEntry(
             WriteTransaction txn, ClusterView initialMembers, long appliedIndex, long term) {
         recreateEmpty(txn, SchemaBucket.MEMBERS_REMOVED);
         Bucket members = recreateEmpty(txn, SchemaBucket.MEMBERS);
@@ -109,8 +109,9 @@ public final class RestoredDatabase {
 
     /**
      * Deletes the stored cluster version if it is newer than {@code compat}, the etcd version that
-     * the member emulates. The member would refuse to start with the newer version. Without one, it
-     * determines the version anew. The other rows of the bucket {@code cluster} stay, because they
+     * the member emulates. The member would refuse to start with the newer version. If no version
+     * is stored, the member determines it anew. The record of a downgrade and the storage version
+     * are deleted with it. The remaining rows of the bucket {@code cluster} stay, because they
      * include the catalog of keyspaces, which decides who may access the store.
      */
     public static void clearVersionIfNewer(WriteTransaction txn, CompatVersion compat) {

@@ -318,14 +318,14 @@ final class Tenant {
         try {
             Outcome outcome = call.make();
             operatorLog.note(subject + " is done: " + outcome);
-            operatorLog.countChange(what);
+            operatorLog.countOutcome(what);
             return outcome;
         } catch (IOException e) {
             String reason = String.valueOf(e.getMessage());
             boolean isRefused = isRefusal(reason);
             String verdict = isRefused ? "refused" : "in doubt";
             operatorLog.note("%s is %s: %s".formatted(subject, verdict, reason));
-            operatorLog.countChange(verdict);
+            operatorLog.countOutcome(verdict);
             uncertainChange = isRefused ? null : ifUnknown;
             return null;
         }

@@ -15,8 +15,8 @@ import java.util.stream.Collectors;
 
 /**
  * Writes down what the {@link Tenant}s of a torture round do with their keyspaces and what they
- * see, in a file beside the members' logs. It also counts their changes, and reports their
- * violations. Thread-safe.
+ * see, in a file beside the members' logs. It also counts the outcomes of their changes, and
+ * reports their violations. Thread-safe.
  */
 final class TenantActivityLog {
     private final Path file;
@@ -49,14 +49,14 @@ final class TenantActivityLog {
         }
     }
 
-    synchronized void countChange(String what) {
+    synchronized void countOutcome(String what) {
         counts.merge(what, 1, Integer::sum);
     }
 
     /** Reports a violation, and notes it in the file. */
-    void reportViolation(String promise, String text) {
-        note("VIOLATION of \"%s\": %s".formatted(promise, text));
-        violations.addAt(roundNanos.getAsLong(), promise, text + "; see " + file.getFileName());
+    void reportViolation(String guarantee, String text) {
+        note("VIOLATION of \"%s\": %s".formatted(guarantee, text));
+        violations.addAt(roundNanos.getAsLong(), guarantee, text + "; see " + file.getFileName());
     }
 
     /** Returns the counts as a line for the report. */
