@@ -174,6 +174,9 @@ final class Copier {
             // A draft does not say which member has written its parts, and that member's data may
             // have been corrupt.
             mayResumeDraft = false;
+            if (job != null && !job.draft.earlier().isEmpty()) {
+                job = null;
+            }
         }
         Job running = job;
         if (running == null && !isRefused && !isDue()) {

@@ -122,6 +122,26 @@ class SuspectBackupTest {
     }
 
     @Test
+    void resumedCopyIsGivenUpIfTheAlarmComesLater() throws IOException {
+        Member suspect = cluster.start();
+        Member successor = cluster.start();
+        copySomeParts(suspect);
+        suspect.leads = false;
+        suspect.work();
+        successor.leads = true;
+        while (site.target.names("/parts/").size() < 5) {
+            successor.step();
+        }
+        assertThat(successor.backup.status().copiedParts()).isEqualTo(5);
+
+        cluster.suspects.add(suspect);
+        successor.workFor(MINUTE);
+
+        assertThat(copies()).singleElement().asString().doesNotEndWith("_resumed");
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(successor.state());
+    }
+
+    @Test
     void successorOfASuspectDoesNotResumeItsCopy() throws IOException {
         Member suspect = cluster.start();
         Member successor = cluster.start();
