@@ -36,6 +36,7 @@ class ChildProcessTest {
         "exit 130, false, exit status 130",
         "exit 255, false, exit status 255",
         "kill -9 $$, true, signal: killed",
+        "kill -31 $$, true, signal: bad system call",
         "kill -3 $$, true, signal: quit"
     })
     void tellsExitCodesFromSignals(String script, boolean isSignalled, String text)
