@@ -59,7 +59,8 @@ final class FairCallScheduler implements CallScheduler {
         this.keyspaceFlow = keyspaceFlow;
         this.limiter = limiter;
         this.auth = state.auth();
-        this.matcher = new RateLimitMatcher(auth, new RequestRights(auth, state.lessor()));
+        this.matcher =
+                new RateLimitMatcher(auth, new RequestRights(auth, state.lessor()), state.store());
         this.isSchedulingOn = fairness.settings.isOn();
     }
 
@@ -183,7 +184,7 @@ final class FairCallScheduler implements CallScheduler {
      */
     private List<BucketKey> bucketKeys(Call call, Supplier<? extends Message> request, int bytes) {
         if (bytes <= RateLimitMatcher.EXEMPT_BYTES_MAX
-                && RateLimitMatcher.isExempt(request.get())) {
+                && matcher.isExemptFromLimits(call, request.get())) {
             return List.of();
         }
         return limiter.bucketKeys(

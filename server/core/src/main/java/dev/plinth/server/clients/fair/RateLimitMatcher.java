@@ -11,6 +11,10 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.RangeQuery;
+import dev.plinth.mvcc.ReadView;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.ExemptRequests;
@@ -59,13 +63,41 @@ public final class RateLimitMatcher {
 
     private final AuthStore auth;
     private final RequestRights rights;
+    private final KeyValueStore store;
 
-    RateLimitMatcher(AuthStore auth, RequestRights rights) {
+    RateLimitMatcher(AuthStore auth, RequestRights rights, KeyValueStore store) {
         this.auth = auth;
         this.rights = rights;
+        this.store = store;
     }
 
-    /** Whether a request is a health check, or prepares a compaction. */
+    /**
+     * Whether no rate limit applies to a request. An API server's prefix can be anything, so only
+     * the store can tell its health check from the read of an object named "health": the key of a
+     * health check does not exist. Only such a request costs a look into the index.
+     */
+    boolean isExemptFromLimits(Call call, Message request) {
+        if (!isExempt(request)) {
+            return false;
+        }
+        if (request instanceof RangeRequest get && !get.getKey().equals(HEALTH_KEY)) {
+            // A caller without permission must not learn from a delay whether the key exists.
+            return get.getRevision() <= 0 && !(isPermitted(call, get) && exists(get.getKey()));
+        }
+        return true;
+    }
+
+    private boolean exists(ByteString key) {
+        RangeQuery query = RangeQuery.count(key.toByteArray(), /* end= */ null, /* revision= */ 0);
+        try (ReadView view = store.read()) {
+            return view.range(query).count() > 0;
+        } catch (DatabaseException.NotOpen _) {
+            // The store is stopping, which the read itself will report.
+            return false;
+        }
+    }
+
+    /** Whether a request looks like a health check, or prepares a compaction. */
     public static boolean isExempt(Message request) {
         if (request instanceof RangeRequest get) {
             return get.getRangeEnd().isEmpty()
@@ -103,9 +135,11 @@ public final class RateLimitMatcher {
      */
     boolean countsAgainstPrefixLimit(Call call, Message request, String prefix) {
         ByteString start = ByteString.copyFromUtf8(prefix);
-        if (!anyKeyMatches(request, (key, _) -> key.startsWith(start))) {
-            return false;
-        }
+        return anyKeyMatches(request, (key, _) -> key.startsWith(start))
+                && isPermitted(call, request);
+    }
+
+    private boolean isPermitted(Call call, Message request) {
         try {
             if (auth.isEnabled()) {
                 checkPermissions(request, caller(call));

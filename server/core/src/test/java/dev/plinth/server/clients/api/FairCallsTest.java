@@ -285,6 +285,37 @@ final class FairCallsTest {
     }
 
     @Test
+    void objectNamedHealthIsLimitedButTheHealthCheckOfAnyPrefixIsNot() {
+        start(true, "user=hog,calls=0.001");
+        String object = "/registry/namespaces/health";
+        long revision = store(object, 1);
+        assertThat(get(hog, "a", "").end().isOk()).isTrue();
+        assertThat(get(hog, object, "").end().getDescription()).contains("too many requests");
+        assertThat(get(hog, "/registry/health", "").end().isOk()).isTrue();
+        assertThat(get(hog, "/clusters/shop/registry/health", "").end().isOk()).isTrue();
+
+        // The key may have existed at an earlier revision.
+        RangeRequest past =
+                RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("/registry/health"))
+                        .setRevision(revision)
+                        .build();
+        assertThat(call(hog, KVGrpc.getRangeMethod(), past).end().getDescription())
+                .contains("too many requests");
+    }
+
+    @Test
+    void limitDoesNotTellACallerWithoutPermissionWhetherAKeyExists() {
+        start(true, "keyspace=shop,calls=0.001");
+        var _ = store("/stored/health", 1);
+        around.enableAuth();
+        var _ = get(hog, "a", "");
+        assertThat(get(hog, "a", "").end().getDescription()).contains("too many requests");
+        assertThat(get(hog, "/stored/health", "").end().getDescription())
+                .isEqualTo(get(hog, "/missing/health", "").end().getDescription());
+    }
+
+    @Test
     void callsOverALimitAreDelayedAndThenRefused() {
         start(true, "prefix=/events/,calls=1");
         for (int i = 0; i < 3; i++) {
