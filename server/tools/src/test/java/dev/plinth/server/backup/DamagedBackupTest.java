@@ -2,6 +2,7 @@ package dev.plinth.server.backup;
 
 import static dev.plinth.server.backup.BackupSite.HOUR;
 import static dev.plinth.server.backup.BackupSite.revision;
+import static dev.plinth.server.backup.BackupSite.time;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -90,6 +91,33 @@ class DamagedBackupTest {
         assertThatThrownBy(() -> site.get("", revision(3), "key"))
                 .hasMessageContainingAll("lacks the changes", "restored is revision 2 at");
         assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("secret7");
+    }
+
+    @Test
+    void restoreThatEndsAtAGapWithinItsMillisecondWarns() throws IOException {
+        Cluster cluster = site.new Cluster();
+        Member leader = cluster.startLeader();
+        cluster.put("key", "first");
+        long shared = site.millis;
+        leader.work();
+        // The clock that the members see has not moved when they apply the next entry.
+        site.jumpMillis = shared - site.millis - 10;
+        cluster.put("key", "second");
+        site.jumpMillis = 0;
+        leader.work();
+        cluster.put("key", "later");
+        leader.work();
+        assertThat(site.get("", time(shared), "key")).isEqualTo("second");
+        assertThat(site.warnings).isEmpty();
+
+        site.target.objects.remove(delta(3));
+        assertThat(site.get("", revision(2), "key")).isEqualTo("first");
+        assertThat(site.warnings).isEmpty();
+        assertThat(site.get("", time(shared), "key")).isEqualTo("first");
+        assertThat(site.warnings)
+                .singleElement()
+                .asString()
+                .contains("lacks the changes", "same millisecond");
     }
 
     @Test

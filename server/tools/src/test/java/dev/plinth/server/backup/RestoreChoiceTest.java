@@ -92,6 +92,30 @@ class RestoreChoiceTest {
     }
 
     @Test
+    void historiesThatPartWithinTheWantedMillisecondNeedAChoice() throws IOException {
+        production.put("key", "common");
+        long shared = site.millis;
+        leader.work();
+        // The fork applies the common entry, and production its next one, at the shared time.
+        site.jumpMillis = shared - site.millis;
+        Cluster fork = production.fork();
+        Member forked = fork.startLeader();
+        fork.put("key", "fork");
+        forked.work();
+        site.jumpMillis = shared - site.millis - 10;
+        production.put("key", "production only");
+        site.jumpMillis = 10_000;
+        production.put("key", "later");
+        leader.work();
+
+        assertThat(site.get(site.histories().getFirst(), time(shared), "key"))
+                .isEqualTo("production only");
+        assertThat(site.get(site.histories().getLast(), time(shared), "key")).isEqualTo("common");
+        assertThatThrownBy(() -> site.get("", time(shared), "key"))
+                .hasMessageContaining("--history");
+    }
+
+    @Test
     void heartbeatShowsThatADrillWithTheSameClusterIdIsNoSuccessor() throws IOException {
         startOther("c1", "drill");
         leader.workFor(MINUTE);

@@ -96,6 +96,15 @@ public final class BackupReplay {
                 warnOfLateTimes(reached);
                 return reached;
             }
+            if (reached.millis() == goal.millis()) {
+                // This is no failure, because the tools name this time as one that can be restored.
+                observer.warn(
+                        describeProblem(reached)
+                                + ". Later changes in the same millisecond as "
+                                + reached
+                                + " may be missing");
+                return reached;
+            }
             throw new IOException(
                     describeProblem(reached)
                             + ". The last moment before that which can be restored is "

@@ -24,11 +24,11 @@ public record RestoreGoal(long revision, long millis) {
     }
 
     /**
-     * Whether a moment has exactly the requested revision or time, so that later moments need not
-     * be known.
+     * Whether a moment has exactly the requested revision, so that later moments need not be known.
+     * The same is not true of a time, because many entries can share a millisecond.
      */
     boolean isExactlyAt(Moment moment) {
-        return moment.revision() == revision || moment.millis() == millis;
+        return moment.revision() == revision;
     }
 
     @Override
