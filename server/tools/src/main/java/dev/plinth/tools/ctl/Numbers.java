@@ -22,13 +22,24 @@ final class Numbers {
     }
 
     /**
-     * Parses the lease id in a comparison of {@code ctl txn}. It is read as hexadecimal if it looks
-     * like the output of {@code lease grant}: it has a letter, or is padded with zeros to 16
-     * digits. Otherwise it is decimal.
+     * Parses the lease id in a comparison of {@code ctl txn}. It is read as hexadecimal if it
+     * starts with {@code 0x}, or looks like the output of {@code lease grant}: it has a letter, or
+     * is padded with zeros to 16 digits. Otherwise it is decimal.
      */
     static long parseLeaseIdInCompare(String text) throws CommandFailure {
+        if (text.startsWith("0x")) {
+            return GoNumbers.parseInt(text);
+        }
         return GoNumbers.parseInt(
                 text, text.matches("\\d*[a-fA-F]\\p{XDigit}*|0\\d{15}") ? 16 : 10);
+    }
+
+    /**
+     * Whether {@link #parseLeaseIdInCompare} reads an id as decimal, although {@code lease grant}
+     * may have printed it. That prints 16 digits, of which the first is at most 7.
+     */
+    static boolean isAmbiguousLeaseId(String text) {
+        return text.matches("[1-7]\\d{15}");
     }
 
     /** Parses a member id in hexadecimal. */

@@ -214,8 +214,7 @@ final class TxnScript {
                         compare.setTarget(Compare.CompareTarget.VALUE)
                                 .setValue(KeyFlags.bytes(value));
                 case "lease" ->
-                        compare.setTarget(Compare.CompareTarget.LEASE)
-                                .setLease(Numbers.parseLeaseIdInCompare(value));
+                        compare.setTarget(Compare.CompareTarget.LEASE).setLease(parseLease(value));
                 default ->
                         throw invalid(
                                 "malformed comparison: %s (unknown target %s)"
@@ -227,6 +226,15 @@ final class TxnScript {
                     "invalid txn compare request: " + line,
                     target + " is compared with a decimal number");
         }
+    }
+
+    private long parseLease(String id) throws CommandFailure {
+        if (Numbers.isAmbiguousLeaseId(id)) {
+            warn(
+                    "lease %s is read as decimal; write 0x%s if it is from lease grant, or else +%s"
+                            .formatted(id, id, id));
+        }
+        return Numbers.parseLeaseIdInCompare(id);
     }
 
     // ---------------------------------------------------------------- requests

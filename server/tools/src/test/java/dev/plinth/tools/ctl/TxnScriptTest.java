@@ -53,6 +53,24 @@ class TxnScriptTest {
     }
 
     @Test
+    void aLeaseThatMayBeHexadecimalOrDecimalGetsAWarning() throws ToolFailure {
+        assertThat(read("lease(\"a\") = \"1234567890123456\"//get a").getCompare(0).getLease())
+                .isEqualTo(1234567890123456L);
+        assertThat(errors.toString(UTF_8)).contains("read as decimal", "0x1234567890123456");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "0x1234567890123456, 1311768467284833366",
+        "+1234567890123456, 1234567890123456",
+        "8234567890123456, 8234567890123456"
+    })
+    void aLeaseWithAClearBaseGetsNoWarning(String written, long id) throws ToolFailure {
+        aLeaseIsComparedAsItWasPrinted(written, id);
+        assertThat(errors.size()).isZero();
+    }
+
+    @Test
     void theRequestsForFailureMayBeLeftOut() throws ToolFailure {
         assertThat(read("/put a 1")).isEqualTo(read("/put a 1///"));
     }
