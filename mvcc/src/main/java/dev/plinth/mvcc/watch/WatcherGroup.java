@@ -3,6 +3,7 @@ package dev.plinth.mvcc.watch;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,12 +12,12 @@ import org.jspecify.annotations.Nullable;
  * #eventsFor} for each watcher. Guarded by the hub's lock.
  */
 final class WatcherGroup {
-    private static final Watcher[] NONE = {};
+    private static final @Nullable Watcher[] NONE = {};
 
     /** The watched key, or the first key of the interval. */
     final byte[] key;
 
-    private Watcher[] watchers = NONE;
+    private @Nullable Watcher[] watchers = NONE;
     private int count;
 
     /** The events of the current delivery. */
@@ -45,9 +46,11 @@ final class WatcherGroup {
      * remembers only one {@code indexInGroup}.
      */
     void remove(Watcher watcher) {
-        Watcher last = watchers[--count];
+        Watcher last = get(--count);
         watchers[watcher.indexInGroup] = last;
         last.indexInGroup = watcher.indexInGroup;
+        // A watcher that stayed here would keep its stream and that stream's buffers in memory.
+        watchers[count] = null;
     }
 
     int count() {
@@ -55,11 +58,13 @@ final class WatcherGroup {
     }
 
     Watcher get(int i) {
-        return watchers[i];
+        return Objects.requireNonNull(watchers[i]);
     }
 
     void addTo(List<Watcher> all) {
-        all.addAll(Arrays.asList(watchers).subList(0, count));
+        for (int i = 0; i < count; i++) {
+            all.add(get(i));
+        }
     }
 
     /** Adds an event to the delivery. Returns whether it is the first one. */
