@@ -141,6 +141,8 @@ public final class MpscQueue<T> {
 
     /** Number of elements that were claimed and not yet taken, a moment ago. Any thread. */
     public int size() {
-        return (int) (tail.get() - consumed.get());
+        // Between the two reads, the consumer may take elements that were added after the first.
+        // The other order would count too many, and callers would take the queue for full.
+        return (int) Math.max(0, tail.get() - consumed.get());
     }
 }

@@ -2,9 +2,11 @@ package dev.plinth.server.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 class MpscQueueTest {
@@ -39,6 +41,20 @@ class MpscQueueTest {
                 assertThat(queue.poll()).isEqualTo(taken++);
             }
         }
+    }
+
+    @Test
+    void sizeIsNotNegativeIfTheConsumerHasPassedTheTailThatWasRead()
+            throws ReflectiveOperationException {
+        MpscQueue<Integer> queue = new MpscQueue<>(4);
+        assertThat(queue.offer(1)).isTrue();
+        assertThat(queue.poll()).isOne();
+        // This is what a thread sees that has read the tail before those two calls.
+        Field tail = MpscQueue.class.getDeclaredField("tail");
+        tail.setAccessible(true);
+        ((AtomicLong) tail.get(queue)).set(0);
+
+        assertThat(queue.size()).isZero();
     }
 
     /** Three producers and one consumer share a small queue. */
