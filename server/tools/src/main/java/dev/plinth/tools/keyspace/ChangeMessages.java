@@ -156,9 +156,7 @@ record ChangeMessages(Console console, ResultFormat layout) {
     private static List<String> endpoints(Address address, List<MemberReport.Member> members) {
         Stream<Endpoint> urls =
                 members.stream()
-                        .flatMap(member -> member.clientUrls().stream())
-                        .map(Endpoint::of)
-                        .filter(url -> !url.isUnix())
+                        .flatMap(ChangeMessages::urlsForKeyspaces)
                         .filter(url ->
                                 url.usesTls(/* hasTlsSettings= */ false)
                                         || (address.port() != 0
@@ -179,6 +177,22 @@ record ChangeMessages(Console console, ResultFormat layout) {
                         })
                 .distinct()
                 .toList();
+    }
+
+    /**
+     * Returns a member's client URLs on which a keyspace's URLs can be based: those with TLS, if it
+     * has any. A keyspace's port has TLS wherever a listener with TLS overlaps one without, and the
+     * advertised URLs do not tell where that is.
+     */
+    private static Stream<Endpoint> urlsForKeyspaces(MemberReport.Member member) {
+        List<Endpoint> all =
+                member.clientUrls().stream()
+                        .map(Endpoint::of)
+                        .filter(url -> !url.isUnix())
+                        .toList();
+        List<Endpoint> secure =
+                all.stream().filter(url -> url.usesTls(/* hasTlsSettings= */ false)).toList();
+        return (secure.isEmpty() ? all : secure).stream();
     }
 
     private static String names(Address address) {

@@ -1,12 +1,22 @@
 package dev.plinth.tools.keyspace;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MainAccess;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.Outcome;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.routing.ClientInfo;
 import dev.plinth.tools.diagnostics.Ctl;
+import dev.plinth.tools.diagnostics.ResultFormat;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +36,29 @@ class KeyspaceChangesTest extends OnFakeCluster {
         assertThat(again.code()).isZero();
         assertThat(again.err()).contains("its settings differ");
         assertThat(cluster.named("events").address().port()).isEqualTo(2479);
+    }
+
+    @Test
+    void aMemberWithTlsIsNotNamedWithHttp() {
+        Address address = new Address(3000, List.of(), List.of());
+        KeyspaceEntry entry =
+                new KeyspaceEntry("a", "a1", Keyspace.State.ACTIVE, address, 1, null, false, false);
+        List<String> both = List.of("http://one:2379", "https://one:2479");
+        List<String> plain = List.of("http://two:2379", "unixs://socket:0");
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console console = Console.of(InputStream.nullInputStream(), out, out);
+
+        new ChangeMessages(console, ResultFormat.JSON)
+                .print(
+                        "",
+                        Outcome.unchanged("1", MainAccess.UNCHANGED, entry),
+                        List.of(
+                                new MemberReport.Member("1", "m1", both, false),
+                                new MemberReport.Member("2", "m2", plain, false)),
+                        /* showsHowToConnect= */ true);
+        console.flush();
+
+        assertThat(out.toString(UTF_8)).contains("[\"https://one:3000\",\"http://two:3000\"]");
     }
 
     @Test
