@@ -76,6 +76,9 @@ public final class Bucket {
 
     /** Returns the value of a key as {@link #get(byte[])} does, for a key in a segment. */
     public @Nullable MemorySegment get(MemorySegment key) {
+        if (isTooLongToExist(key)) {
+            return null;
+        }
         byte[] bytes = key.toArray(ValueLayout.JAVA_BYTE);
         return get(bytes, bytes.length);
     }
@@ -129,7 +132,14 @@ public final class Bucket {
      * array that the view keeps for reuse.
      */
     public boolean get(MemorySegment key, ByteView view) {
-        return get(view.copyToScratch(key), (int) key.byteSize(), view, /* used= */ null);
+        return !isTooLongToExist(key)
+                && get(view.copyToScratch(key), (int) key.byteSize(), view, /* used= */ null);
+    }
+
+    /** Whether a key can be treated as missing without a copy, which might not fit an array. */
+    private boolean isTooLongToExist(MemorySegment key) {
+        transaction.requireOpen();
+        return key.byteSize() > KEY_BYTES_MAX;
     }
 
     private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
@@ -271,7 +281,10 @@ public final class Bucket {
 
     /** Deletes a key. Does nothing if it does not exist. */
     public void delete(MemorySegment key) {
-        delete(requireWritable().copyToScratch(key), (int) key.byteSize());
+        WriteTransaction writer = requireWritable();
+        if (!isTooLongToExist(key)) {
+            delete(writer.copyToScratch(key), (int) key.byteSize());
+        }
     }
 
     private void delete(byte[] key, int keyLength) {

@@ -61,6 +61,27 @@ class DatabaseTest {
     }
 
     @Test
+    @SuppressWarnings("restricted") // nothing reads the huge segment
+    void overlongKeyIsMissingInEveryForm() {
+        byte[] overlong = new byte[Bucket.KEY_BYTES_MAX + 1];
+        List<MemorySegment> keys =
+                List.of(MemorySegment.ofArray(overlong), MemorySegment.NULL.reinterpret(1L << 32));
+        try (Database database = open(Options.defaults())) {
+            database.update(transaction -> {
+                Bucket bucket = transaction.createBucket(BUCKET);
+                bucket.delete(overlong);
+                for (MemorySegment key : keys) {
+                    bucket.delete(key);
+                    assertThat(bucket.get(key)).isNull();
+                    assertThat(bucket.get(key, new ByteView())).isFalse();
+                    assertThatThrownBy(() -> bucket.put(key, MemorySegment.NULL))
+                            .isInstanceOf(DatabaseException.KeyTooLarge.class);
+                }
+            });
+        }
+    }
+
+    @Test
     void readerKeepsItsVersionAcrossCommitsAndGrowth() {
         try (Database database = open(Options.defaults())) {
             put(database, "k", "old");
