@@ -2,6 +2,7 @@ package dev.plinth.cli;
 
 import dev.plinth.text.GoInteger;
 import java.math.BigInteger;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Parses numbers like Go's package {@code strconv}, with the same error messages. */
@@ -11,6 +12,13 @@ public final class GoNumbers {
      * in Go.
      */
     private static final int BASE_FROM_PREFIX = 0;
+
+    /** Go's syntax of a finite number. An underscore may follow the prefix, and separate digits. */
+    private static final Pattern FLOAT =
+            Pattern.compile(
+                    "(?i)[+-]?(?:(?:#(?:\\.#?)?|\\.#)(?:e[+-]?#)?|0x(?:_?@(?:\\.@?)?|\\.@)p[+-]?#)"
+                            .replace("#", "(?:\\d++(?:_\\d++)*+)")
+                            .replace("@", "(?:\\p{XDigit}++(?:_\\p{XDigit}++)*+)"));
 
     private GoNumbers() {}
 
@@ -49,14 +57,21 @@ public final class GoNumbers {
 
     /** Parses a 64-bit floating-point number. */
     public static double parseFloat(String text) throws CommandFailure {
-        try {
-            if (text.isEmpty() || text.isBlank() || !text.equals(text.strip())) {
-                throw new NumberFormatException();
-            }
-            return Double.parseDouble(text);
-        } catch (NumberFormatException e) {
+        if (text.matches("(?i)[+-]?inf(inity)?")) {
+            return text.startsWith("-") ? Double.NEGATIVE_INFINITY : Double.POSITIVE_INFINITY;
+        }
+        if (text.matches("(?i)nan")) {
+            return Double.NaN;
+        }
+        // Java's parser alone would also accept spaces, and a suffix such as "f".
+        if (!FLOAT.matcher(text).matches()) {
             throw syntaxError("ParseFloat", text);
         }
+        double value = Double.parseDouble(text.replace("_", ""));
+        if (Double.isInfinite(value)) {
+            throw rangeError("ParseFloat", text);
+        }
+        return value;
     }
 
     /**
@@ -72,9 +87,7 @@ public final class GoNumbers {
             throw syntaxError(function, text);
         }
         if (value.bitLength() > bitsWithoutSign) {
-            throw new CommandFailure(
-                    "strconv.%s: parsing %s: value out of range"
-                            .formatted(function, GoText.quote(text)));
+            throw rangeError(function, text);
         }
         return value.longValue();
     }
@@ -86,6 +99,12 @@ public final class GoNumbers {
         } catch (NumberFormatException _) {
             return null;
         }
+    }
+
+    private static CommandFailure rangeError(String function, String text) {
+        return new CommandFailure(
+                "strconv.%s: parsing %s: value out of range"
+                        .formatted(function, GoText.quote(text)));
     }
 
     private static CommandFailure syntaxError(String function, String text) {

@@ -30,4 +30,34 @@ class GoNumbersTest {
         assertThatThrownBy(() -> GoNumbers.parseInt(text))
                 .hasMessage("strconv.ParseInt: parsing \"" + text + "\": invalid syntax");
     }
+
+    @ParameterizedTest
+    @CsvSource({
+        "1., 1",
+        "-.5E+1, -5",
+        "1_0.2_5e0_1, 102.5",
+        "0x_1.8p1, 3",
+        "1e-999, 0",
+        "inf, Infinity",
+        "-INF, -Infinity",
+        "+infinity, Infinity",
+        "nan, NaN"
+    })
+    void floatsHaveTheSyntaxOfGo(String text, Double value) throws CommandFailure {
+        assertThat(Double.valueOf(GoNumbers.parseFloat(text))).isEqualTo(value);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"1f", "1D", "0x1p1f", "0x1", "+NaN", "infi", "1_.0", "1e", ".", " 1"})
+    void otherFloatsAreRefused(String text) {
+        assertThatThrownBy(() -> GoNumbers.parseFloat(text))
+                .hasMessage("strconv.ParseFloat: parsing \"" + text + "\": invalid syntax");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"1e309", "-0x1p1024"})
+    void floatsThatOverflowAreRefused(String text) {
+        assertThatThrownBy(() -> GoNumbers.parseFloat(text))
+                .hasMessage("strconv.ParseFloat: parsing \"" + text + "\": value out of range");
+    }
 }
