@@ -83,6 +83,8 @@ public final class DamageHandover {
                 "a damaged page keeps this member from leading; transferring leadership",
                 "transferee-member-id",
                 MemberIds.text(lastSuccessor));
-        var _ = member.transferLeadership(lastSuccessor);
+        // The member keeps a wait until its target leads, which may never happen. Cancelling ends
+        // only the wait, not the transfer, and the next turn sees who leads.
+        member.transferLeadership(lastSuccessor).toCompletableFuture().cancel(false);
     }
 }

@@ -100,7 +100,7 @@ final class MemberCluster implements AutoCloseable {
         members.set(place, start(place, before.log, 0));
     }
 
-    private PeerTransport transport(int from) {
+    PeerTransport transport(int from) {
         return new PeerTransport() {
             @Override
             public void send(List<Message> messages) {
