@@ -20,18 +20,34 @@ import java.util.concurrent.TimeUnit;
 /**
  * Sends a change of a keyspace to the cluster, and uploads the snapshot file if the change needs
  * one. All members can check the change first, and then one member makes it.
- *
- * @param coordinator the report and the endpoint of the member that makes the change
  */
-record ChangeSubmitter(
-        Invocation invocation,
-        MemberConnections connections,
-        MemberConnections.Response<MemberReport> coordinator) {
+final class ChangeSubmitter {
     /**
      * Extra time beyond {@code --command-timeout}. A member needs it to report that the cluster has
      * not committed the change.
      */
     private static final long EXTRA_WAIT_MILLIS = 10_000;
+
+    private final Invocation invocation;
+    private final MemberConnections connections;
+    private final MemberConnections.Response<MemberReport> coordinator;
+
+    /** A change with a snapshot may be checked twice. Only the first check prints warnings. */
+    private boolean hasChecked;
+
+    /**
+     * Creates a submitter for one change.
+     *
+     * @param coordinator the report and the endpoint of the member that makes the change
+     */
+    ChangeSubmitter(
+            Invocation invocation,
+            MemberConnections connections,
+            MemberConnections.Response<MemberReport> coordinator) {
+        this.invocation = invocation;
+        this.connections = connections;
+        this.coordinator = coordinator;
+    }
 
     /**
      * Asks all members whether the change would work, because each has its own ports, certificate,
@@ -54,9 +70,7 @@ record ChangeSubmitter(
             if (!change.force()) {
                 throw CallFailure.local(access.refusalText());
             }
-            // A change with a snapshot is checked twice, and has content only the second time. Here
-            // and below, warn only the first time.
-            if (change.content() == null) {
+            if (!hasChecked) {
                 invocation.warn(
                         "this shuts these clients out of the main store:\n"
                                 + access.describeShutOutClients());
@@ -77,10 +91,11 @@ record ChangeSubmitter(
                                 + " whether this would shut its clients out of the main store. Name a URL"
                                 + " of it in --endpoints, or repeat this command with --force");
             }
-            if (change.content() == null) {
+            if (!hasChecked) {
                 invocation.warn(text + " whether this works there");
             }
         }
+        hasChecked = true;
     }
 
     /** Asks the chosen member to make the change, and waits for the outcome. */

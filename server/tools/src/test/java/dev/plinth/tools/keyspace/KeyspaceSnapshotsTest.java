@@ -50,6 +50,15 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
     }
 
     @Test
+    void aChangeWithASnapshotWarnsOnceOfAMemberThatCannotBeAsked() throws IOException {
+        second.downgrade();
+        assertThat(ctl("keyspace restore shop --from shop.db --confirm shop").err())
+                .containsOnlyOnce("cannot ask member m2");
+        assertThat(ctl("keyspace create copy --port 3001 --from shop.db").err())
+                .containsOnlyOnce("cannot ask member m2");
+    }
+
+    @Test
     void aCreationKeepsTheRevisionOfAPackedSnapshot() throws IOException {
         keyspace("restore shop --from shop.db --confirm shop --bump-revision 41");
         keyspace("snapshot shop shop.db");
