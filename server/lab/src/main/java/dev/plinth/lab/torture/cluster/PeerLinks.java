@@ -2,7 +2,6 @@ package dev.plinth.lab.torture.cluster;
 
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,7 +22,9 @@ public final class PeerLinks {
 
     private record ActiveSlowdown(Set<String> members, Slowdown slowdown) {}
 
-    private final Set<Link> cutLinks = new HashSet<>();
+    /** Has a link once for each cut, because partitions may overlap. */
+    private final List<Link> cutLinks = new ArrayList<>();
+
     private final Map<Link, Long> delays = new HashMap<>();
     private final List<ActiveSlowdown> slowdowns = new ArrayList<>();
 
@@ -55,9 +56,28 @@ public final class PeerLinks {
         cutLinks.add(new Link(from, to));
     }
 
+    /** Undoes one call of {@link #cut}. The link opens when all its cuts are undone. */
     public synchronized void heal(String from, String to) {
         cutLinks.remove(new Link(from, to));
         notifyAll();
+    }
+
+    /**
+     * Stops the messages from the other members to the victim, and those from it too unless the
+     * partition is one-way. Returns an action that undoes exactly these cuts.
+     */
+    public Runnable partition(String victim, List<String> members, boolean isOneWay) {
+        List<Link> links = new ArrayList<>();
+        for (String other : members) {
+            if (!other.equals(victim)) {
+                links.add(new Link(other, victim));
+                if (!isOneWay) {
+                    links.add(new Link(victim, other));
+                }
+            }
+        }
+        links.forEach(link -> cut(link.from, link.to));
+        return () -> links.forEach(link -> heal(link.from, link.to));
     }
 
     /** Delays the data that is sent from now on. */

@@ -209,11 +209,13 @@ public final class FaultRunner {
                 }
             }
             case PARTITION -> {
-                cut(victim, /* isOneWay= */ fault.direction() == Fault.Direction.INCOMING);
+                List<String> names = cluster.members().stream().map(TortureMember::name).toList();
+                boolean isOneWay = fault.direction() == Fault.Direction.INCOMING;
+                Runnable heal = cluster.network().partition(victim.name(), names, isOneWay);
                 try {
                     sleepForLengthOf(fault);
                 } finally {
-                    heal(victim);
+                    heal.run();
                 }
             }
             case RESET -> {
@@ -348,25 +350,6 @@ public final class FaultRunner {
                             victim,
                             RECOVERY_TIMEOUT.toSeconds(),
                             victim.endOfLog()));
-        }
-    }
-
-    /** Stops messages to the victim, and those from it too unless the cut is one-way. */
-    private void cut(TortureMember victim, boolean isOneWay) {
-        for (TortureMember other : cluster.members()) {
-            if (other != victim) {
-                cluster.network().cut(other.name(), victim.name());
-                if (!isOneWay) {
-                    cluster.network().cut(victim.name(), other.name());
-                }
-            }
-        }
-    }
-
-    private void heal(TortureMember victim) {
-        for (TortureMember other : cluster.members()) {
-            cluster.network().heal(other.name(), victim.name());
-            cluster.network().heal(victim.name(), other.name());
         }
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.lab.torture.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -47,5 +48,41 @@ class PeerLinksTest {
         assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(SECOND);
         network.removeSlowdown(Set.of("m1", "m2", "m3"), NARROW);
         assertThat(network.isLimited("a1", "m2", false)).isFalse();
+    }
+
+    @Test
+    void aLinkStaysCutUntilEachCutIsHealed() {
+        network.cut("m1", "m2");
+        network.cut("m1", "m2");
+        network.heal("m1", "m2");
+        assertThat(isCut(/* isBack= */ false)).isTrue();
+        network.heal("m1", "m2");
+        assertThat(isCut(/* isBack= */ false)).isFalse();
+    }
+
+    @Test
+    void healingAOneWayPartitionLeavesAnOverlappingOneWhole() {
+        List<String> members = List.of("m1", "m2", "m3");
+        Runnable healFirst = network.partition("m1", members, /* isOneWay= */ true);
+        Runnable healSecond = network.partition("m2", members, /* isOneWay= */ false);
+        healFirst.run();
+        assertThat(isCut(/* isBack= */ false)).isTrue();
+        assertThat(isCut(/* isBack= */ true)).isTrue();
+        healSecond.run();
+        assertThat(isCut(/* isBack= */ false)).isFalse();
+        assertThat(isCut(/* isBack= */ true)).isFalse();
+    }
+
+    /** Whether data between m1 and m2 has to wait. The interrupt ends such a wait at once. */
+    private boolean isCut(boolean isBack) {
+        Thread.currentThread().interrupt();
+        try {
+            network.awaitOpen("a1", "m2", isBack);
+            return false;
+        } catch (InterruptedException _) {
+            return true;
+        } finally {
+            var _ = Thread.interrupted();
+        }
     }
 }
