@@ -53,7 +53,8 @@ final class BackupFindings {
                                 ? "no examined member makes the backup; --backup-url is missing on "
                                         + names
                                 : "the backup stops whenever one of these leads: " + names,
-                        "Give all voters the same --backup-url and --backup-key-file."));
+                        "Give all voters that run Plinth the same --backup-url and --backup-key-file."
+                                + " etcd does not start with these flags."));
     }
 
     private static boolean hasFinding(MemberFindings memberFindings, String text) {
