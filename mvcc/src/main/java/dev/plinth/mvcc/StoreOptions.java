@@ -7,13 +7,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Settings of a {@link KeyValueStore}.
  *
- * @param compactionBatchLimit number of entries that a compaction scans in a batch
+ * @param compactionBatchLimit how many stored revisions a compaction scans in a batch
  * @param compactionPauseNanos how long it pauses for each batch
  * @param restoreBytesMax how much native memory the store may use to sort keys when it builds its
  *     index at a start. Sorting also uses about half as much heap. A start is fastest if all
  *     revisions fit; each takes 33 bytes plus its key
  * @param sharedRestoreBytes a common limit on the sorting memory of all stores in the process. A
- *     store needs one permit for each byte beyond its first 1 MiB. Null for no such limit
+ *     store acquires one unit of this semaphore for each byte beyond its first 1 MiB. Null for no
+ *     such limit
  */
 public record StoreOptions(
         int compactionBatchLimit,

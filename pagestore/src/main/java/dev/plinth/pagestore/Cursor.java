@@ -13,9 +13,14 @@ import org.jspecify.annotations.Nullable;
  * A position in a bucket that moves in key order. Belongs to one thread. Moving it allocates
  * nothing in a read transaction.
  *
- * <p>At the end, {@link #next} returns false and the cursor stays on the last element, so {@link
- * #previous} then moves to the one before it. The same applies at the start. A seek past the last
- * key leaves the cursor after the last element.
+ * <p>A new cursor has no <em>position</em> until {@link #first}, {@link #last} or a seek. It is
+ * <em>on an element</em> only if its last move has returned true and the bucket has not changed
+ * since. Otherwise, the methods that return the key or the value throw.
+ *
+ * <p>At the end, {@link #next} returns false, but the cursor keeps its position. {@link #previous}
+ * then moves to the second-last element, or to the last one if this transaction has emptied the
+ * pages after it. The same applies at the start. A seek past the last key leaves the cursor after
+ * the last element.
  *
  * <p>Any change to the bucket, by this cursor or otherwise, means that the cursor is no longer on
  * an element. The next step then moves to the nearest key after or before its old position.
@@ -45,13 +50,19 @@ public final class Cursor {
         return cursor.last();
     }
 
-    /** Moves to the first element whose key is equal to or greater than the given one. */
+    /**
+     * Moves to the first element whose key is equal to or greater than the given one. Returns false
+     * if there is none.
+     */
     public boolean seek(byte[] key) {
         bucket.transaction().requireOpen();
         return cursor.seek(key, key.length);
     }
 
-    /** Moves to the last element whose key is equal to or less than the given one. */
+    /**
+     * Moves to the last element whose key is equal to or less than the given one. Returns false if
+     * there is none; to go on in that case, call {@link #first}.
+     */
     public boolean seekFloor(byte[] key) {
         if (!seek(key)) {
             return cursor.last();
@@ -157,7 +168,8 @@ public final class Cursor {
 
     /**
      * Deletes the element. After that, {@link #next} moves to its successor and {@link #previous}
-     * to its predecessor. Does nothing if the last step found no element.
+     * to its predecessor. Does nothing if the cursor is not on an element, as after any change to
+     * the bucket. Throws if the cursor has no position, or the element is a bucket.
      */
     public void delete() {
         bucket.transaction().requireOpen();

@@ -16,7 +16,9 @@ import java.lang.foreign.MemorySegment;
  *
  * <p>If bit 0 of flags is set, the value is a bucket ({@link BucketHeader}).
  *
- * <p>The parameters {@code page} and {@code element} are byte offsets in the segment.
+ * <p>The parameters {@code page} and {@code element} are byte offsets in the segment, and {@code
+ * keyLength} says how many bytes at the start of {@code key} are the key. The methods trust the
+ * offsets in the page, so the caller must have validated it.
  */
 public final class LeafPage {
     public static final int ELEMENT_SIZE = 16;
@@ -68,7 +70,7 @@ public final class LeafPage {
 
     /**
      * Returns the index of the element with the search key, or {@code -(insertion point) - 1} if
-     * there is none. The page must be validated.
+     * there is none.
      */
     public static int search(MemorySegment segment, long page, byte[] key, int keyLength) {
         return search(segment, page, key, keyLength, /* estimate= */ -1);

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides on the next step for another member that has asked for a repair: its removal, its
- * addition as a learner, or its promotion.
+ * addition as a learner, or its promotion. Only a learner of release 0.3.0 asks for its promotion.
+ * Later releases promote themselves.
  */
 record RepairRules(Survey survey) {
     /**
@@ -45,8 +46,8 @@ record RepairRules(Survey survey) {
     }
 
     /**
-     * The next step for a confirmed request. If all is done, that is a {@code Wait} with an empty
-     * reason.
+     * The next step for a confirmed request. If the member already has its new id, that is {@link
+     * Step#NOTHING_TO_DO}.
      */
     Step decide(Request request) {
         ClusterMember listed = findByPeerUrls(survey.here().members(), request.urls());
@@ -59,10 +60,12 @@ record RepairRules(Survey survey) {
         if (listed == null) {
             return new Step.AddLearner(wantedId, request.urls());
         }
-        // Release 0.3.0 sends 0 as the wanted id, and takes any id that no member has started with.
-        // A member has no name until it has started.
-        boolean isUnused = survey.hasQuorum() && listed.isLearner() && listed.name().isEmpty();
-        return (wantedId == 0 ? isUnused : listed.id() == wantedId)
+        // The listed member is either the replacement already, or still the damaged one. Release
+        // 0.3.0 sends 0 as the wanted id, and takes any learner that has never started, and so has
+        // no name. That needs a quorum, because an outdated list could lack the name.
+        boolean isUnstartedLearner =
+                survey.hasQuorum() && listed.isLearner() && listed.name().isEmpty();
+        return (wantedId == 0 ? isUnstartedLearner : listed.id() == wantedId)
                 ? Step.NOTHING_TO_DO
                 : new Step.Remove(listed, "its files are damaged");
     }

@@ -46,7 +46,7 @@ public final class KeepAliveResponses implements AutoCloseable {
         renewer.startRenewing(lease, firstResponseLimitNanos, listener);
     }
 
-    /** Starts renewing now. */
+    /** Starts renewing now. A refused renewal is repeated until the lease has expired. */
     public static KeepAliveResponses start(EtcdClient client, long lease) {
         return new KeepAliveResponses(
                 client.renewer(/* endsOnRefusal= */ false),

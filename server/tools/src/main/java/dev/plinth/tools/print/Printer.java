@@ -112,7 +112,9 @@ public abstract class Printer {
         printMessage(response);
     }
 
-    /** Whether the command may add hints for people. */
+    /**
+     * Whether people read this format. A command may then add hints, or leave out an empty table.
+     */
     public boolean isForPeople() {
         return false;
     }

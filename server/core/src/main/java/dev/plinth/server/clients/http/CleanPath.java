@@ -11,7 +11,8 @@ import java.util.HexFormat;
 
 /**
  * Redirects clients if their path contains empty, {@code .} or {@code ..} segments, like Go's HTTP
- * server. Some clients combine a base URL that ends in a slash with {@code /v3/…}.
+ * server. This matters because some clients append {@code /v3/…} to a base URL that ends in a
+ * slash, and so send {@code //v3/…}.
  */
 public final class CleanPath {
     /** Characters that need no escaping in a redirect's path, in addition to letters and digits. */

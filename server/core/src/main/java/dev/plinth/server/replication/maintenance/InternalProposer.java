@@ -28,9 +28,10 @@ public final class InternalProposer {
     }
 
     /**
-     * Proposes a request that needs no permissions and may be forwarded to another leader.
+     * Proposes a request that needs no permissions and that any member may propose. A follower
+     * forwards it to the leader.
      *
-     * @param field the request's field in {@code InternalRaftRequest}
+     * @param field the number of the request's field in {@code InternalRaftRequest}
      * @param outcome receives null if the request was executed, otherwise the error
      */
     public void propose(

@@ -25,8 +25,7 @@ final class KernelCounters {
 
     private static final List<String> COMPILERS = List.of("C1 Compiler", "C2 Compiler");
 
-    /** The unit of {@code /proc/stat}. */
-    private static final long TICK_NANOS = 10_000_000;
+    private static final long PROC_STAT_UNIT_NANOS = 10_000_000;
 
     private static final int STEAL_COLUMN = 7;
 
@@ -55,7 +54,10 @@ final class KernelCounters {
 
     private final Path root;
     private final byte[] buffer = new byte[1024];
+
+    /** By what they measure: a thread's folder, a cgroup's folder, or {@code /proc/stat}. */
     private final Map<Path, Counter> counters = new HashMap<>();
+
     private Set<String> knownThreads = Set.of();
 
     /**
@@ -94,8 +96,8 @@ final class KernelCounters {
         if (!counters.containsKey(stat)) {
             // /proc/stat sums the stolen time of all processors. Use the mean, because on a large
             // machine the sum would be long enough to be blamed for any slow call. The file
-            // "online" lists the processors, as in "0-3,6-7", so its last number plus one is taken
-            // as their count.
+            // "online" lists the processors, as in "0-3,6-7". Their count is estimated as the last
+            // number plus one, which is too high if some are offline.
             String online = readHead(root.resolve("sys/devices/system/cpu/online").toFile());
             int lastSeparator = Math.max(online.lastIndexOf('-'), online.lastIndexOf(','));
             long processors =
@@ -109,7 +111,11 @@ final class KernelCounters {
             counters.put(
                     stat,
                     new Counter(
-                            Activity.STEAL, stat, "cpu ", STEAL_COLUMN, TICK_NANOS / processors));
+                            Activity.STEAL,
+                            stat,
+                            "cpu ",
+                            STEAL_COLUMN,
+                            PROC_STAT_UNIT_NANOS / processors));
         }
     }
 
@@ -205,7 +211,10 @@ final class KernelCounters {
         return sums;
     }
 
-    /** Parses the number in a column after the label. Returns -1 if there is no such number. */
+    /**
+     * Parses the number in a column after the label. Returns -1 if there is no such number, or if
+     * the line has no end, because {@link #readHead} may have cut it off.
+     */
     private static long parseNumber(String text, String label, int column) {
         int at = text.indexOf(label);
         int end = at < 0 ? -1 : text.indexOf('\n', at);
