@@ -23,11 +23,13 @@ final class IndexedLiveKeys implements LiveKeys {
     /** Receives the result of each lookup in the index. */
     private final KeyState state = new KeyState();
 
+    /** Reads the stored key-value pair that {@link #locate} has found. */
     private final KeyValueView pair = new KeyValueView();
 
     /**
      * The database pages that a lookup has read. After the read, {@code recheck} verifies their
-     * checksums, and throws if a page is damaged.
+     * checksums, and throws if a page is damaged. A check before the read is not enough, because
+     * the kernel may load a page from the device again at any moment.
      */
     private final UsedPages usedPages = new UsedPages();
 

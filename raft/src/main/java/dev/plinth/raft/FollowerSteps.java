@@ -6,6 +6,9 @@ import java.util.List;
 /**
  * Handles raft messages while the node is a follower: it takes the leader's entries, heartbeats and
  * snapshots, and forwards requests to the leader.
+ *
+ * <p>The handlers for those three messages are static, because {@link CandidateSteps} calls them
+ * too when a candidate hears from a leader.
  */
 final class FollowerSteps {
     private final Raft raft;
@@ -67,6 +70,7 @@ final class FollowerSteps {
                     raft.id, raft.lead, raft.term);
             throw proposalDropped(message);
         }
+        // Clear the term, because Raft.send decides which term a forwarded message has.
         raft.send(message.toBuilder().to(raft.lead).term(0));
     }
 
@@ -116,6 +120,7 @@ final class FollowerSteps {
         List<Entry> entries = message.entries();
         long committedBefore = log.committed();
         if (log.maybeAppend(message.index(), message.logTerm(), entries, message.commit())) {
+            // This response is frequent, so it avoids allocating a builder.
             raft.send(
                     raft.reuseBuilder(MessageType.APP_RESP)
                             .to(message.from())
@@ -152,6 +157,7 @@ final class FollowerSteps {
         if (raft.log.committed() != committedBefore) {
             raft.config.metrics().committed(committedBefore, raft.log.committed());
         }
+        // FollowerShortcuts builds the response, because the heartbeat may offer the shortcuts.
         raft.send(raft.followerShortcuts.handleHeartbeat(message).context(message.context()));
     }
 

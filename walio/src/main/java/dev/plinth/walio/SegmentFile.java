@@ -14,9 +14,10 @@ import java.nio.file.Path;
  * A locked segment of the write-ahead log. Its {@link WritePath} is the choice of system calls with
  * which it writes and syncs blocks. Only one thread at a time may use it.
  *
- * <p>The lock belongs to the descriptor that took it, and we hold it without a gap until {@link
- * #close}. A segment that was first opened for reading therefore keeps that descriptor open for its
- * lock. If it needs O_DIRECT, it writes through a second descriptor.
+ * <p>The file must stay locked until {@link #close}, and closing the descriptor that took the lock
+ * would release it. So {@link #adopt} cannot close and reopen a file that the recovery has opened
+ * and locked. If the writes need O_DIRECT, it opens a second descriptor for them, and keeps the
+ * first one for the lock.
  */
 final class SegmentFile implements AutoCloseable {
     private final DiskFile lockHolder;

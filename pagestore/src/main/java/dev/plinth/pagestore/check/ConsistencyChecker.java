@@ -46,14 +46,20 @@ public final class ConsistencyChecker {
     /** Pages that have been searched for nested buckets. */
     private final PageBits searchedForBuckets;
 
+    /**
+     * Receives the findings. It also tracks the path from the bucket's root to the current page,
+     * which findings print as their "stack".
+     */
     private final CheckReport report;
+
     private final KeyOrderCheck keyOrder;
     private boolean hasUnreadable;
 
     /**
      * Creates a check of the state that {@code meta} describes.
      *
-     * @param freePages ids of free and pending pages, ascending, including duplicates
+     * @param freePages ids of free and pending pages, ascending, including duplicates. A pending
+     *     page has been freed, but cannot be reused yet
      * @param findings receives each finding, in order
      */
     public ConsistencyChecker(
@@ -77,12 +83,15 @@ public final class ConsistencyChecker {
         this.keyOrder = new KeyOrderCheck(pages, report, unreadable);
     }
 
-    /** Runs the check. */
+    /**
+     * Runs the check. If the options name a start page other than 0, it checks the tree below that
+     * page instead of all buckets, and does not look for unreached pages.
+     */
     public void run() {
         checkFreePages();
         markFixedPages();
         if (options.startPage() == 0) {
-            checkBucket(meta.root(), /* depth= */ 0);
+            checkBucket(meta.root(), /* nestingDepth= */ 0);
             if (!hasUnreadable) {
                 checkUnreached();
             }
@@ -98,7 +107,7 @@ public final class ConsistencyChecker {
                             2,
                             meta.highWaterMark()));
         } else {
-            checkBucket(options.startPage(), /* depth= */ 0);
+            checkBucket(options.startPage(), /* nestingDepth= */ 0);
         }
     }
 
@@ -167,8 +176,8 @@ public final class ConsistencyChecker {
 
     // ---------------------------------------------------------------- buckets
 
-    private void checkBucket(long root, int depth) {
-        if (depth > Pages.NESTED_DEPTH_MAX) {
+    private void checkBucket(long root, int nestingDepth) {
+        if (nestingDepth > Pages.NESTED_DEPTH_MAX) {
             reportUnreadable(pages.corrupted(root, "buckets nested too deep"));
             return;
         }
@@ -178,17 +187,17 @@ public final class ConsistencyChecker {
         }
         keyOrder.check(root, /* minInclusive= */ null, /* maxExclusive= */ null);
         List<Long> roots = new ArrayList<>();
-        collectBuckets(root, roots, /* depth= */ 0);
+        collectBuckets(root, roots, /* treeDepth= */ 0);
         for (long child : roots) {
-            checkBucket(child, depth + 1);
+            checkBucket(child, nestingDepth + 1);
         }
     }
 
     /**
      * Adds the root pages of the buckets that are nested directly in a subtree to {@code roots}.
      */
-    private void collectBuckets(long page, List<Long> roots, int depth) {
-        if (unreadable.contains(page) || depth > Pages.DEPTH_MAX || !checkReadable(page)) {
+    private void collectBuckets(long page, List<Long> roots, int treeDepth) {
+        if (unreadable.contains(page) || treeDepth > Pages.DEPTH_MAX || !checkReadable(page)) {
             return;
         }
         if (!searchedForBuckets.add(page)) {
@@ -202,7 +211,7 @@ public final class ConsistencyChecker {
                     long child = BranchPage.child(mapping, BranchPage.element(offset, i));
                     if (!report.isOnPath(child)) {
                         report.enter(page);
-                        collectBuckets(child, roots, depth + 1);
+                        collectBuckets(child, roots, treeDepth + 1);
                         report.leave();
                     }
                 }
@@ -363,7 +372,7 @@ public final class ConsistencyChecker {
         hasUnreadable = true;
         // Pages outside the file have no bit, so each reference to one is reported.
         if (unreadable.add(e.page()) || e.page() >= pages.readableEnd() || e.page() < 0) {
-            // The prefix is bbolt's, which panics at such a page.
+            // bbolt panics at such a page, so its text for this finding begins with "panic: ".
             report.add(Kind.UNREADABLE, e.page(), "panic: " + e.reason());
         }
     }

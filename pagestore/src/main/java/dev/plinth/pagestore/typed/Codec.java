@@ -51,7 +51,10 @@ public final class Codec<T> {
         this.decoder = decoder;
     }
 
-    /** A codec from two functions that undo each other. The decoder may keep its array. */
+    /**
+     * A codec from two functions that undo each other. The decoder need not copy the array that it
+     * is given, and may keep a reference to it.
+     */
     public static <T> Codec<T> of(Function<T, byte[]> encoder, Function<byte[], T> decoder) {
         return new Codec<>(encoder, decoder);
     }

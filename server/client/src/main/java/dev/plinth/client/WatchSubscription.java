@@ -4,7 +4,8 @@ import java.util.concurrent.Flow;
 
 /**
  * Delivers a watch to one subscriber of {@link Watches#publish}, as fast as the subscriber requests
- * signals. Only the thread in {@link #run} calls the subscriber.
+ * signals. A {@link WatchSignal} is the watch's creation, a batch of changes, or a progress report.
+ * Only the thread in {@link #run} calls the subscriber.
  */
 final class WatchSubscription implements Flow.Subscription {
     private final WatchCursor cursor;

@@ -76,7 +76,10 @@ public final class Stm {
         /** Values to write; empty for keys to delete. */
         private final Map<Bytes, Optional<Bytes>> writes = new LinkedHashMap<>();
 
-        /** The revision of all reads, if they must see the same one; 0 before the first read. */
+        /**
+         * The revision of all reads, if they must see the same one. It is the revision of the
+         * prefetched keys. If there are none, it is 0 until the first read sets it.
+         */
         private long revision;
 
         private Tx(Map<Bytes, Optional<KeyValue>> prefetched, long revision) {
@@ -132,8 +135,9 @@ public final class Stm {
         }
 
         /**
-         * Applies the writes, unless another program has interfered. In that case, if all reads
-         * must see one revision, the result has the current state of the keys that were read.
+         * Applies the writes, unless a concurrent write conflicts with this transaction. In that
+         * case, if all reads must see one revision, the result has the current state of the keys
+         * that were read.
          */
         private TxnResult commit() {
             List<Cmp> conditions = new ArrayList<>();
@@ -159,7 +163,7 @@ public final class Stm {
             return client.kv().txn(new Txn(conditions, ops, rereads));
         }
 
-        /** After a conflict, returns the newest items of the keys read, for the next run. */
+        /** After a conflict, returns the current state of the keys read, for the next run. */
         private Map<Bytes, Optional<KeyValue>> prefetchedFrom(TxnResult failed) {
             Map<Bytes, Optional<KeyValue>> fresh = new LinkedHashMap<>();
             if (readsOneRevision()) {

@@ -103,6 +103,7 @@ final class Extensions implements MemberExtension {
                         .toList());
     }
 
+    /** Attaches all extensions to the replica of a keyspace, which has no client ports. */
     @Override
     public void attach(RunningMember member) throws StartException {
         for (MemberExtension each : all) {
@@ -110,6 +111,7 @@ final class Extensions implements MemberExtension {
         }
     }
 
+    /** Attaches all extensions to the main store and its client ports. */
     @Override
     public void attach(RunningMember member, ClientPorts clients) throws StartException {
         for (MemberExtension each : all) {
@@ -132,6 +134,7 @@ final class Extensions implements MemberExtension {
         all.forEach(MemberExtension::announced);
     }
 
+    /** Counts the clients' operations in the stores that extensions add, which are keyspaces. */
     @Override
     public long operationCount() {
         return all.stream().mapToLong(MemberExtension::operationCount).sum();
@@ -146,9 +149,10 @@ final class Extensions implements MemberExtension {
                 .map(MemberExtension::membersFitToLead)
                 .reduce(
                         MemberExtension.super.membersFitToLead(),
-                        (some, more) ->
-                                some.thenCombine(
-                                        more, (first, second) -> first.isEmpty() ? second : first));
+                        (earlier, later) ->
+                                earlier.thenCombine(
+                                        later,
+                                        (first, second) -> first.isEmpty() ? second : first));
     }
 
     /**

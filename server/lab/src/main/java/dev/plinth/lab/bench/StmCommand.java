@@ -134,27 +134,28 @@ record StmCommand(BenchContext context) {
         ParsedFlags flags = session.flags();
         Load load = Load.of(flags);
         Isolation isolation = isolation(flags.text("isolation"));
-        LockMechanism locker = locker(flags.text("stm-locker"));
+        LockMechanism mechanism = lockMechanism(flags.text("stm-locker"));
         List<LeaseSession> leases = new ArrayList<>();
-        List<PlinthClient> connections = new ArrayList<>();
+        // The transactions use these clients, and the locks use the session's connections.
+        List<PlinthClient> stmClients = new ArrayList<>();
         try {
             List<String> endpoints = session.settings().endpoints();
             for (int i = 0; i < BenchFlags.intAtLeast(flags, "conns", /* minimum= */ 1); i++) {
-                connections.add(connect(session.settings(), endpoints.get(i % endpoints.size())));
+                stmClients.add(connect(session.settings(), endpoints.get(i % endpoints.size())));
                 // Opens the connection in advance, so that no measured call has to.
-                var _ = connections.getLast().maintenance().status();
+                var _ = stmClients.getLast().maintenance().status();
             }
             List<Guard> guards = new ArrayList<>();
             for (int i = 0; i < session.clientCount(); i++) {
-                guards.add(guard(locker, session.connections().connection(i).client(), leases));
+                guards.add(guard(mechanism, session.connections().connection(i).client(), leases));
             }
             session.measureBlocking(
                     "stm",
-                    (index, _) -> {
-                        Release release = guards.get(index).lock();
+                    (client, _) -> {
+                        Release release = guards.get(client).lock();
                         try {
                             transact(
-                                    new Stm(connections.get(index % connections.size()), isolation),
+                                    new Stm(stmClients.get(client % stmClients.size()), isolation),
                                     load);
                         } catch (EtcdException e) {
                             throw failure(e);
@@ -166,7 +167,7 @@ record StmCommand(BenchContext context) {
             throw failure(e);
         } finally {
             leases.forEach(LeaseSession::close);
-            connections.forEach(PlinthClient::close);
+            stmClients.forEach(PlinthClient::close);
         }
     }
 
@@ -210,7 +211,7 @@ record StmCommand(BenchContext context) {
         };
     }
 
-    private static LockMechanism locker(String name) throws ToolFailure {
+    private static LockMechanism lockMechanism(String name) throws ToolFailure {
         return switch (name) {
             case "stm" -> LockMechanism.STM;
             case "lock-client" -> LockMechanism.LOCK_CLIENT;
@@ -223,15 +224,16 @@ record StmCommand(BenchContext context) {
      * Creates a client's guard. If that needs a lease, adds the lease to {@code leases}, which the
      * caller closes.
      */
-    private static Guard guard(LockMechanism locker, EtcdClient client, List<LeaseSession> leases)
+    private static Guard guard(
+            LockMechanism mechanism, EtcdClient client, List<LeaseSession> leases)
             throws CallFailure {
-        if (locker == LockMechanism.STM) {
+        if (mechanism == LockMechanism.STM) {
             // Neither locking nor unlocking does anything.
             return () -> () -> {};
         }
         LeaseSession lease = LeaseSession.begin(client, DEFAULT_TTL);
         leases.add(lease);
-        return locker == LockMechanism.LOCK_CLIENT
+        return mechanism == LockMechanism.LOCK_CLIENT
                 ? () -> {
                     ContenderQueue<CallFailure> queue = QueueStore.queue(client, LOCK);
                     ContenderQueue.Entry entry = queue.enter(lease.lease(), ByteString.EMPTY);

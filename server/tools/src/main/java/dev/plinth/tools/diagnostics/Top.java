@@ -25,14 +25,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs {@code plinth ctl top}, which shows the users, addresses and key prefixes that cause the
  * load. All endpoints count their calls during the same interval, and this class adds up their
- * reports.
+ * reports. It gets them from Plinth's own gRPC service, Insight ({@link InsightCalls}).
+ *
+ * <p>A row's <em>share</em> is the largest of its fractions of all calls, received bytes, sent
+ * bytes and time.
  */
 public final class Top {
     private static final String CLEAR_SCREEN = "\033[H\033[J";
 
     /**
-     * The least number of rows to ask each member for. Fewer are usually shown. But a user, address
-     * or prefix may rank low on some members, and its total should include those too.
+     * The least number of rows to ask each member for. It is more than are usually shown, because a
+     * user, address or prefix may rank high on one member and low on another. Its total would miss
+     * the load on a member that left out its row.
      */
     private static final int REQUESTED_ROWS_MIN = 100;
 

@@ -31,7 +31,10 @@ final class AuthState {
     private record Rights(KeyRanges read, KeyRanges write) {}
 
     final boolean enabled;
+
+    /** The auth revision, which increases when users or roles change. Keys do not affect it. */
     final long revision;
+
     final SortedMap<String, User> users;
     final SortedMap<String, Role> roles;
     private final Map<String, Rights> rights = new HashMap<>();
@@ -105,8 +108,9 @@ final class AuthState {
     }
 
     /**
-     * Throws unless the caller may write the interval, or read it if {@code write} is false. The
-     * auth revision 0 marks a caller without credentials.
+     * Throws unless the caller may write the interval, or read it if {@code write} is false. A
+     * caller with the auth revision 0 counts as having no credentials, even if its token names a
+     * user.
      */
     void checkKeys(Caller caller, ByteString key, ByteString rangeEnd, boolean write)
             throws RefusedException {
@@ -116,7 +120,8 @@ final class AuthState {
         if (caller.authRevision() == 0) {
             throw RefusedException.of(EtcdError.USER_NAME_EMPTY);
         }
-        // Unsigned, like in etcd. An external issuer can put any number into a token.
+        // Unsigned, like in etcd. A service outside the cluster may have signed the caller's JWT,
+        // and can put any number into it.
         if (Long.compareUnsigned(caller.authRevision(), revision) < 0) {
             throw RefusedException.of(EtcdError.AUTH_REVISION_OLD);
         }
@@ -148,8 +153,9 @@ final class AuthState {
         if (!enabled) {
             return;
         }
-        // Like etcd, this ignores the revision, which may be 0 in an external issuer's token. etcd
-        // compares revisions only for requests on keys.
+        // Like etcd, this ignores the caller's auth revision: etcd compares revisions only for
+        // requests on keys. So unlike checkKeys, it accepts a JWT with the revision 0, which a
+        // service outside the cluster may have signed.
         if (caller.user().isEmpty()) {
             throw RefusedException.of(EtcdError.USER_NAME_EMPTY);
         }
