@@ -8,6 +8,7 @@ import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.lang.management.CompilationMXBean;
 import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
@@ -101,6 +102,8 @@ public final class TrainingRun {
      *     that makes the load
      */
     public static void main(String[] arguments) {
+        // A member replaces System.err by a queue, whose lines would be lost in the halt below.
+        PrintStream errors = System.err;
         // Three ports for the single member, and three for each member of the cluster.
         try (FreePorts reserved = FreePorts.reserve(3 * (1 + MEMBERS))) {
             Iterator<Integer> ports =
@@ -108,7 +111,7 @@ public final class TrainingRun {
             System.exit(train(arguments[0], ports, arguments[1], arguments[2]));
         } catch (Exception | Error e) {
             // Halt, because the members that have started would keep the process alive.
-            System.err.println("the training failed: " + e);
+            errors.println("the training failed: " + e);
             Runtime.getRuntime().halt(1);
         }
     }
