@@ -100,7 +100,8 @@ class KeptVersionIT {
     private void found(ClusterNode... nodes) {
         members = List.of(nodes);
         members.forEach(node -> node.start(ClusterNode.cluster(members), "new", List.of()));
-        members.forEach(node -> node.process().awaitStartLine("\"cluster-version\":\"3.5\""));
+        // etcd also logs the version before it proposes it. A stop at that time would leave none.
+        members.forEach(node -> node.process().awaitStartLine("set initial cluster version"));
     }
 
     private static String version(ClusterNode node) {
