@@ -203,7 +203,7 @@ class BadInputIT {
     }
 
     @Test
-    void damagedDatabaseIsRefused() throws Exception {
+    void damagedDatabaseIsRefusedWithoutACrashLoop() throws Exception {
         Path data = dirWithEntries();
         Path database = data.resolve("member/snap/db");
         try (RandomAccessFile file = new RandomAccessFile(database.toFile(), "rw")) {
@@ -217,6 +217,10 @@ class BadInputIT {
         ServerProcess server = ServerProcess.plinthStarting(data);
         assertThat(server.awaitExit()).isEqualTo(1);
         assertThat(String.join("\n", server.log())).contains(database.toString());
+        try (ServerProcess again = ServerProcess.plinthStarting(data)) {
+            again.awaitLine("waiting instead of ending again");
+        }
+        Files.delete(data.resolve("member/failed-start"));
         assertThat(contents(data)).isEqualTo(before);
     }
 
