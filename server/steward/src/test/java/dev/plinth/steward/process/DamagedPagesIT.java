@@ -151,7 +151,8 @@ class DamagedPagesIT {
 
     @Test
     void singleMemberThatCannotApplyAWriteServesReadsAlsoAfterARestart() throws IOException {
-        ClusterNode member = damagedAndFound(filled(1, List.of()));
+        // A budget would measure the old value first, and fail the call before it is proposed.
+        ClusterNode member = damagedAndFound(filled(1, List.of("--memory-budget-bytes=0")));
         PutRequest replace =
                 PutRequest.newBuilder()
                         .setKey(bytes("/registry/current"))
