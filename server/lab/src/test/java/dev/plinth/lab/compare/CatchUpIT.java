@@ -42,7 +42,9 @@ class CatchUpIT {
         assertThat(figure(table, "snapshots sent")).isEqualTo(1);
         assertThat(figure(table, "puts that failed")).isZero();
         assertThat(figure(table, "leader: extra, MiB")).isLessThan(BEHIND_MEBIBYTES / 2.0);
-        assertThat(figure(table, "follower: extra, MiB")).isLessThan(BEHIND_MEBIBYTES / 2.0);
+        // The follower also gets the puts that were made during the transfer. On a busy machine,
+        // these alone are about half as large as the snapshot.
+        assertThat(figure(table, "follower: extra, MiB")).isLessThan(BEHIND_MEBIBYTES * 0.875);
     }
 
     private static double figure(String table, String name) {
