@@ -24,7 +24,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 
 /**
@@ -132,12 +131,12 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
                 shortSlicePool(
                         "timer",
                         growingLimits(/* width= */ 1, SPARE_THREADS, /* stuckMillis= */ 4));
-        // These tasks only compute, and one can take minutes. So when many of them run, each
-        // ComputingThread pauses from time to time, which leaves CPU time to other work.
+        // These tasks only compute, and one can take minutes.
         computations =
-                pool(
-                        growingLimits(halfOfCores, cores + halfOfCores + 4, /* stuckMillis= */ 100),
-                        this::computingThread);
+                backgroundPool(
+                        "compute",
+                        growingLimits(
+                                halfOfCores, cores + halfOfCores + 4, /* stuckMillis= */ 100));
         // Checking a password takes about a second at most, and then the next keyspace has its
         // turn.
         passwords =
@@ -185,14 +184,6 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
      */
     private FairPool backgroundPool(String name, FairPool.Limits limits) {
         return pool(limits, threadFactory(name, ThreadScheduling::inBackground));
-    }
-
-    private Thread computingThread(Runnable work) {
-        return new ComputingThread(
-                ThreadScheduling.inBackground(work),
-                () -> (double) computations.runningCount() / Math.max(2, halfOfCores),
-                clock,
-                LockSupport::parkNanos);
     }
 
     private FairPool pool(FairPool.Limits limits, ThreadFactory threads) {
