@@ -121,9 +121,10 @@ public final class IdlePriority implements AutoCloseable {
             if (!changePolicy(thread.id(), SCHED_IDLE, SCHED_OTHER)
                     && hasPolicy(thread.id(), SCHED_IDLE)) {
                 throw new IOException(
-                        ("thread %d may not leave idle priority; its nice value or the nice limit"
-                                        + " of the process has changed")
-                                .formatted(thread.id()));
+                        "thread "
+                                + thread.id()
+                                + " may not leave idle priority; its nice value or the nice limit"
+                                + " of the process has changed");
             }
         }
     }

@@ -81,20 +81,24 @@ class IdlePriorityTest {
                         .matches("(?s).*Max nice priority +0 .*"),
                 "needs a nice limit of 0");
         AtomicLong cpuNanos = new AtomicLong();
-        try (IdlePriority priority = IdlePriority.begin(() -> cpuNanos.addAndGet(1_000_000_000))) {
-            FutureTask<Void> closing =
-                    new FutureTask<>(() -> {
-                        dropCapabilitiesOfThisThread();
-                        priority.close();
-                        return null;
-                    });
+        IdlePriority priority = IdlePriority.begin(() -> cpuNanos.addAndGet(1_000_000_000));
+        FutureTask<Void> closing =
+                new FutureTask<>(() -> {
+                    dropCapabilitiesOfThisThread();
+                    priority.close();
+                    return null;
+                });
+        try {
             Thread.ofPlatform().start(closing).join();
-
-            assertThatThrownBy(closing::get)
-                    .cause()
-                    .isInstanceOf(IOException.class)
-                    .hasMessageContaining("may not leave idle priority");
+        } finally {
+            // This thread still has the capability.
+            priority.close();
         }
+
+        assertThatThrownBy(closing::get)
+                .cause()
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining("may not leave idle priority");
         assertThat(idleThreads()).isEmpty();
     }
 
