@@ -146,6 +146,13 @@ final class OtherProcess {
     }
 
     /**
+     * Like {@link #isEnding}, but false for a process that was never visible, which may still run.
+     */
+    boolean isKnownToBeEnding() {
+        return handle.isPresent() && isEnding();
+    }
+
+    /**
      * Whether the process has closed all its files. That is so if it is gone, and also if it is a
      * zombie (state Z) whose other threads have ended.
      */

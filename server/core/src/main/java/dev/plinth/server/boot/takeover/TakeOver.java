@@ -125,7 +125,7 @@ public final class TakeOver {
                 process = old.process();
             }
             reachStep("checked", process);
-            warmUp.run(process::isEnding);
+            warmUp.run(process::isKnownToBeEnding);
             return replace(process);
         } catch (IOException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
