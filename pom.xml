@@ -35,7 +35,7 @@
 
   <properties>
     <!-- Plinth's version. The program, the artefacts and the images get it from here; VersionIT checks the chart. -->
-    <revision>0.4.0</revision>
+    <revision>0.5.0</revision>
 
     <java.program>java</java.program>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

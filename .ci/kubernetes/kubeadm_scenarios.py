@@ -10,7 +10,7 @@ from machines import PEERS, wait_for
 from pages import KUBERNETES, replaced
 from static_pods import StaticPods
 
-TAG = "3.7.4-plinth.0.4"
+TAG = "3.7.4-plinth.0.5"
 SWAP = "Swap the image of a running cluster"
 BACKUP = "Back up and defragment"
 
@@ -65,7 +65,7 @@ def new_cluster(network):
     assert_one_cluster(nodes)
     assert version(first).startswith("3.7.")
 
-    next_tag = replaced(TAG, "0.4", "0.5")
+    next_tag = TAG + ".1"
     store_tag(first, next_tag)
     first.type(KUBERNETES.block("Upgrade", 2))
     assert first_pods.await_etcd() == f"registry.example/etcd:{next_tag}"

@@ -54,10 +54,17 @@ class VersionIT {
     void chartAndSamplesFollow() throws IOException {
         assertThat(read("server/dist/helm/plinth/Chart.yaml").lines())
                 .contains("version: " + version, "appVersion: " + tag);
-        assertThat(read("docs/libraries/testing.md")).contains("<version>" + version + "<");
         for (String sample : new String[] {"engines", "greeter"}) {
             assertThat(read("server/testing/samples/" + sample + "/pom.xml"))
                     .contains("<plinth.version>" + version + "<");
         }
+    }
+
+    @Test
+    void manualFollows() throws IOException {
+        assertThat(read("docs/libraries/README.md")).contains("<version>" + version + "<");
+        assertThat(read("docs/libraries/testing.md")).contains("<version>" + version + "<");
+        assertThat(read("docs/operate/install.md")).contains("`" + tag + "`");
+        assertThat(read("docs/operate/kubernetes.md")).contains("imageTag: " + tag, "etcd:" + tag);
     }
 }

@@ -96,7 +96,7 @@ public record Safety(Survey survey) {
         String reason = whyUnavailable(member);
         return reason != null || hasEvidenceOfStoring(member)
                 ? reason
-                : "only a leader that runs this release can tell whether "
+                : "only a leader that runs Plinth 0.5.0 or later can tell whether "
                         + here().name(member.id())
                         + " stores entries";
     }

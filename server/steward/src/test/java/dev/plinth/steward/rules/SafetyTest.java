@@ -207,7 +207,7 @@ class SafetyTest {
                 .startsWith("m2 is catching up");
         assertThat(atFollower("XEE", Map.of()).objection(new Step.Restart()))
                 .endsWith(
-                        "only a leader that runs this release can tell whether m2 stores entries");
+                        "only a leader that runs Plinth 0.5.0 or later can tell whether m2 stores entries");
     }
 
     /** The last pod of a rollback to release 0.4.0 is in this situation. */
