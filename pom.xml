@@ -557,6 +557,28 @@
           </archive>
         </configuration>
       </plugin>
+      <plugin>
+        <!-- Removes outdated jars from target/dist, before the modules copy theirs there. -->
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <inherited>false</inherited>
+        <executions>
+          <execution>
+            <id>prepare-dist</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${project.basedir}/server/launcher/prepare</executable>
+              <arguments>
+                <argument>${project.basedir}</argument>
+                <argument>${project.version}</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 
