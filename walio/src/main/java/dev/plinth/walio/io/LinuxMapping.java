@@ -66,11 +66,9 @@ final class LinuxMapping implements Mapping {
                 if (page == cached.byteSize()
                         || (cached.get(ValueLayout.JAVA_BYTE, page) & 1) != 0) {
                     if (firstUncached < page) {
-                        ranges.add(
-                                new Range(
-                                        start + firstUncached * PAGE_BYTES,
-                                        Math.min(page * PAGE_BYTES, bytes)
-                                                - firstUncached * PAGE_BYTES));
+                        long from = start + firstUncached * PAGE_BYTES;
+                        long to = Math.min(start + page * PAGE_BYTES, segment.byteSize());
+                        ranges.add(new Range(from, to - from));
                     }
                     firstUncached = page + 1;
                 }

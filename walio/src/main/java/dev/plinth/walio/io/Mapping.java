@@ -35,7 +35,8 @@ public interface Mapping extends AutoCloseable {
 
     /**
      * {@code mincore}: the parts of a range that are not in the page cache. Empty if that is
-     * unknown.
+     * unknown. The parts are widened to whole pages of the kernel, which may have up to 64 KiB,
+     * because it does not drop a part of a page from its cache.
      */
     default List<Range> uncached(long offset, long length) {
         return List.of();

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LinuxDiskTest {
     private static final int BLOCK = 4096;
+    private static final long PAGE = LinuxCalls.getpagesize();
 
     @TempDir Path directory;
 
@@ -186,9 +187,22 @@ class LinuxDiskTest {
     void readingAMappingPastTheEndThrowsInsteadOfCrashing() throws IOException {
         try (DiskFile file = create("a")) {
             file.ftruncate(BLOCK);
-            try (Mapping mapping = file.map(0, 4 * BLOCK, false)) {
-                assertThatThrownBy(() -> mapping.segment().get(ValueLayout.JAVA_BYTE, 3 * BLOCK))
+            try (Mapping mapping = file.map(0, 4 * PAGE, false)) {
+                assertThatThrownBy(() -> mapping.segment().get(ValueLayout.JAVA_BYTE, 3 * PAGE))
                         .isInstanceOf(InternalError.class);
+            }
+        }
+    }
+
+    @Test
+    void uncachedRangesAreWholePagesWithinTheMapping() throws IOException {
+        try (DiskFile file = create("a")) {
+            file.ftruncate(4 * PAGE);
+            try (Mapping mapping = file.map(0, 3 * PAGE + 1, false)) {
+                assertThat(mapping.uncached(PAGE + 1, 1))
+                        .containsExactly(new Mapping.Range(PAGE, PAGE));
+                assertThat(mapping.uncached(2 * PAGE, PAGE + 1))
+                        .containsExactly(new Mapping.Range(2 * PAGE, PAGE + 1));
             }
         }
     }
@@ -208,10 +222,10 @@ class LinuxDiskTest {
         try (MountedImage image = new MountedImage(directory, MountedImage.Kind.EXT4);
                 DiskFile file = create(image.path().resolve("a"))) {
             file.pwrite(bytes("older"), 0);
-            try (Mapping mapping = file.mapForOverwriting(4 * BLOCK)) {
+            try (Mapping mapping = file.mapForOverwriting(4 * PAGE)) {
                 mapping.segment().copyFrom(bytes("new"));
                 assertThat(Files.readString(image.path().resolve("a"))).isEqualTo("newer");
-                MemorySegment missing = mapping.segment().asSlice(3 * BLOCK);
+                MemorySegment missing = mapping.segment().asSlice(3 * PAGE);
                 MemorySegment present = mapping.segment().asSlice(0, BLOCK);
                 assertThatThrownBy(() -> missing.copyFrom(present))
                         .isInstanceOf(InternalError.class);
