@@ -23,6 +23,8 @@ jobs:
       options: --privileged --init
       volumes:
         - /dev:/dev
+        # A volume on the host's file system. Some tests skip themselves on the container's overlay file system.
+        - /tmp
     steps:
       - name: Install what the actions and the tests expect of a system
         run: |

@@ -44,6 +44,7 @@ jobs:
       options: --privileged --init
       volumes:
         - /dev:/dev
+        - /tmp
     steps:
       - name: Install what the actions and the tests expect of a system
         run: |
@@ -117,6 +118,7 @@ jobs:
       options: --privileged --init
       volumes:
         - /dev:/dev
+        - /tmp
     env:
       PLINTH_BUILD: "off"
     steps:
