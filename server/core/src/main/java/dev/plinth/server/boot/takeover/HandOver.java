@@ -294,7 +294,7 @@ public final class HandOver {
             connection.sendDescriptor(each.getValue().descriptor());
             if (!each.getKey().channel().isOpen()) {
                 // The socket was closed meanwhile, so the descriptor that was sent may have
-                // belonged to another file already.
+                // belonged to another file already. The new process connects again.
                 throw new IOException("the port of a keyspace has just closed");
             }
         }

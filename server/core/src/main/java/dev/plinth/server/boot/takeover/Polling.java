@@ -20,8 +20,13 @@ final class Polling {
             if (clock.monotonicNanos() - begin > limit.toNanos()) {
                 return false;
             }
-            LockSupport.parkNanos(PAUSE_NANOS);
+            pause();
         }
         return true;
+    }
+
+    /** Waits for the time between two checks. */
+    static void pause() {
+        LockSupport.parkNanos(PAUSE_NANOS);
     }
 }

@@ -2,6 +2,7 @@ package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.LockKind;
@@ -39,15 +40,30 @@ record Predecessor(
      *
      * @throws StartException if there is such a process, but this process must not replace it
      */
-    static @Nullable Predecessor find(DataDir dir) throws IOException, StartException {
+    static @Nullable Predecessor find(DataDir dir, Clock clock) throws IOException, StartException {
         if (!dir.hasDatabase()) {
             return null;
         }
-        Predecessor found = findBySocket(dir);
-        return found != null ? found : findByLock(dir);
+        long begin = clock.monotonicNanos();
+        do {
+            try {
+                Predecessor found = findBySocket(dir);
+                return found != null ? found : findByLock(dir);
+            } catch (EOFException _) {
+                // Either a keyspace's port has closed while the old process offered it, or that
+                // process is stopping and will soon no longer listen. The next attempt tells.
+                Polling.pause();
+            }
+        } while (clock.monotonicNanos() - begin < RESPONSE_TIMEOUT.toNanos());
+        throw new StartException(
+                "the running member keeps closing the connection; see its log, or restart it instead");
     }
 
-    /** Finds a Plinth process by connecting to its take-over socket; null if none responds. */
+    /**
+     * Finds a Plinth process by connecting to its take-over socket; null if none listens.
+     *
+     * @throws EOFException if the process closes the connection
+     */
     private static @Nullable Predecessor findBySocket(DataDir dir)
             throws IOException, StartException {
         TakeOverConnection connection = TakeOverConnection.connect(dir.root());
@@ -75,8 +91,6 @@ record Predecessor(
                                 connection,
                                 sockets);
             }
-        } catch (EOFException _) {
-            // The old process is stopping.
         } finally {
             if (found == null) {
                 sockets.forEach(SharedSocket::close);

@@ -108,7 +108,7 @@ public final class TakeOver {
         try {
             lockDirectory();
             OtherProcess process;
-            try (Predecessor old = Predecessor.find(dir)) {
+            try (Predecessor old = Predecessor.find(dir, clock)) {
                 requireMainProcess(old);
                 if (old == null) {
                     return noPredecessor();
@@ -205,7 +205,7 @@ public final class TakeOver {
     }
 
     private @Nullable Predecessor findAndCheck() throws IOException, StartException {
-        Predecessor old = Predecessor.find(dir);
+        Predecessor old = Predecessor.find(dir, clock);
         if (old != null) {
             try {
                 checkFilesAndPorts(old);
