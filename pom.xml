@@ -38,6 +38,7 @@
     <revision>0.5.0</revision>
 
     <java.program>java</java.program>
+    <prepare.dist.phase>prepare-package</prepare.dist.phase>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
@@ -561,11 +562,11 @@
         <!-- Removes outdated jars from target/dist, before the modules copy theirs there. -->
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <inherited>false</inherited>
         <executions>
           <execution>
             <id>prepare-dist</id>
-            <phase>prepare-package</phase>
+            <inherited>false</inherited>
+            <phase>${prepare.dist.phase}</phase>
             <goals>
               <goal>exec</goal>
             </goals>
@@ -869,6 +870,10 @@
         and fails if it lists one. docs/develop/contributing.md explains how to do this without internet access.
       -->
       <id>vulnerabilities</id>
+      <properties>
+        <!-- The scan must not find an emptied folder. -->
+        <prepare.dist.phase>none</prepare.dist.phase>
+      </properties>
       <build>
         <plugins>
           <plugin>
@@ -881,6 +886,10 @@
     <profile>
       <!-- The deprecated name of "vulnerabilities". Maven 3 ignores an unknown profile, so the scan would seem to pass. -->
       <id>faults</id>
+      <properties>
+        <!-- The scan must not find an emptied folder. -->
+        <prepare.dist.phase>none</prepare.dist.phase>
+      </properties>
       <build>
         <plugins>
           <plugin>

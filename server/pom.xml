@@ -39,6 +39,8 @@
 
   <properties>
     <class.archive.skip>${skipTests}</class.archive.skip>
+    <!-- A module that needs a class archive sets this, and names the archive in class.archive. -->
+    <class.archive.phase>none</class.archive.phase>
   </properties>
 
   <build>
@@ -54,7 +56,7 @@
           <executions>
             <execution>
               <id>class-archive</id>
-              <phase>pre-integration-test</phase>
+              <phase>${class.archive.phase}</phase>
               <goals>
                 <goal>exec</goal>
               </goals>

@@ -55,10 +55,6 @@
         <artifactId>exec-maven-plugin</artifactId>
         <executions>
           <execution>
-            <id>class-archive</id>
-            <phase>none</phase>
-          </execution>
-          <execution>
             <id>assemble</id>
             <phase>package</phase>
             <goals>

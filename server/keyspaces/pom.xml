@@ -72,6 +72,7 @@
   <properties>
     <!-- This jar is on the server's class path, so the archive that the core has made is out of date. -->
     <class.archive>server</class.archive>
+    <class.archive.phase>pre-integration-test</class.archive.phase>
   </properties>
 
   <build>
@@ -100,10 +101,6 @@
             </configuration>
           </execution>
         </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>exec-maven-plugin</artifactId>
       </plugin>
     </plugins>
   </build>

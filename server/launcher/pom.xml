@@ -67,10 +67,6 @@
         <artifactId>exec-maven-plugin</artifactId>
         <executions>
           <execution>
-            <id>class-archive</id>
-            <phase>none</phase>
-          </execution>
-          <execution>
             <id>complete</id>
             <phase>package</phase>
             <goals>

@@ -106,10 +106,6 @@
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
         <executions>
-          <execution>
-            <id>class-archive</id>
-            <phase>none</phase>
-          </execution>
           <!-- Builds the jars that contain all libraries under other names. See docs/libraries/testing.md. -->
           <execution>
             <id>shaded-jars</id>

@@ -116,6 +116,7 @@
   <properties>
     <dist>${maven.multiModuleProjectDirectory}/target/dist</dist>
     <class.archive>ctl</class.archive>
+    <class.archive.phase>pre-integration-test</class.archive.phase>
   </properties>
 
   <build>
@@ -188,10 +189,6 @@
             </configuration>
           </execution>
         </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>exec-maven-plugin</artifactId>
       </plugin>
     </plugins>
   </build>
