@@ -48,6 +48,14 @@ public final class TakeOver {
     private static final Duration END_LIMIT = Duration.ofMinutes(1);
 
     /**
+     * How long this process tries again, and how often, if the old one does not hand over although
+     * it can. That happens while it restarts its member, for example for a repair.
+     */
+    private static final Duration RETRY_LIMIT = Duration.ofMinutes(1);
+
+    private static final Duration RETRY_INTERVAL = Duration.ofMillis(200);
+
+    /**
      * How long the new member may take to begin serving before the take-over counts as complete
      * anyway. A member without a quorum does not serve, whichever process runs it.
      */
@@ -108,6 +116,7 @@ public final class TakeOver {
         try {
             lockDirectory();
             OtherProcess process;
+            boolean canHandOver;
             try (Predecessor old = Predecessor.find(dir, clock)) {
                 requireMainProcess(old);
                 if (old == null) {
@@ -123,10 +132,11 @@ public final class TakeOver {
                         old.process().unreclaimableBytes(), MemberCore.systemMemoryBytes());
                 checkFilesAndPorts(old);
                 process = old.process();
+                canHandOver = old.connection() != null;
             }
             reachStep("checked", process);
             warmUp.run(process::isKnownToBeEnding);
-            return replace(process);
+            return replace(process, canHandOver);
         } catch (IOException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
@@ -217,11 +227,29 @@ public final class TakeOver {
         return old;
     }
 
-    private InheritedState replace(OtherProcess known) throws IOException, StartException {
-        Predecessor old = findAgain(known);
-        if (old == null) {
-            return noPredecessor();
-        }
+    /**
+     * @param known the old process that was found before the warm-up
+     * @param canHandOver whether it listened for a take-over then. If so, it never gets SIGTERM
+     */
+    private InheritedState replace(OtherProcess known, boolean canHandOver)
+            throws IOException, StartException {
+        long begin = clock.monotonicNanos();
+        do {
+            Predecessor old = findAgain(known);
+            boolean isListening = old != null && old.connection() != null;
+            if (isListening || !canHandOver || known.isEnding()) {
+                InheritedState inherited = old == null ? noPredecessor() : stop(old);
+                if (inherited != null) {
+                    return inherited;
+                }
+            }
+            boolean _ = Polling.until(known::isEnding, RETRY_INTERVAL, clock);
+        } while (clock.monotonicNanos() - begin < RETRY_LIMIT.toNanos());
+        throw new StartException("the running process does not hand over; see its log");
+    }
+
+    /** Tells the old process to stop. Returns null if it has abandoned the hand-over. */
+    private @Nullable InheritedState stop(Predecessor old) throws IOException, StartException {
         try {
             // Collect the warm-up's garbage now, so that no collection pauses the start.
             System.gc();
@@ -229,7 +257,11 @@ public final class TakeOver {
             TakeOverConnection connection = old.connection();
             InheritedState inherited =
                     connection == null ? terminate(old) : requestHandOver(old, connection);
-            replaced = old;
+            if (inherited == null) {
+                old.close();
+            } else {
+                replaced = old;
+            }
             return inherited;
         } catch (IOException | StartException e) {
             old.close();
@@ -258,9 +290,10 @@ public final class TakeOver {
 
     /**
      * Tells the old process to prepare and then to stop. Keeps those of its sockets that the new
-     * member will use, and drops the others.
+     * member will use, and drops the others. Returns null if the old process closes the connection
+     * before it has been told to stop, but goes on running.
      */
-    private InheritedState requestHandOver(Predecessor old, TakeOverConnection connection)
+    private @Nullable InheritedState requestHandOver(Predecessor old, TakeOverConnection connection)
             throws IOException, StartException {
         List<SharedSocket> wanted = new ArrayList<>();
         List<TakeOverMessage> drops = new ArrayList<>();
@@ -290,6 +323,12 @@ public final class TakeOver {
             connection.send(TakeOverMessage.of(TakeOverConnection.SWITCH));
             reachStep("switching", old.process());
         } catch (EOFException _) {
+            if (!old.process().isEnding()) {
+                // The old process cannot bind its ports again while this one has the sockets.
+                wanted.forEach(SharedSocket::close);
+                log.warn("take-over: the running process has closed the connection; trying again");
+                return null;
+            }
             closedFiles = awaitEndAfterDisconnect(old);
         }
         if (!drops.isEmpty()) {

@@ -26,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
@@ -109,23 +110,34 @@ final class TakeOverConnection implements AutoCloseable {
         }
         DomainSocketAddress address = addressFor(dataDir);
         SocketLoops loops = SocketLoops.open(/* loops= */ 1);
+        CompletableFuture<@Nullable TakeOverConnection> opened = new CompletableFuture<>();
+        // The other side may close the connection at once. Only this callback comes early enough
+        // to learn who that was.
+        ChannelInboundHandlerAdapter onConnect =
+                new ChannelInboundHandlerAdapter() {
+                    @Override
+                    public void channelActive(ChannelHandlerContext ctx) throws IOException {
+                        try {
+                            EpollDomainSocketChannel channel =
+                                    (EpollDomainSocketChannel) ctx.channel();
+                            opened.complete(new TakeOverConnection(channel, loops::close));
+                        } finally {
+                            opened.complete(null);
+                        }
+                    }
+                };
         ChannelFuture connected =
                 new Bootstrap()
                         .group(loops.group())
                         .channel(EpollDomainSocketChannel.class)
-                        .handler(new ChannelInboundHandlerAdapter())
+                        .handler(onConnect)
                         .connect(address)
                         .awaitUninterruptibly();
-        try {
-            if (connected.isSuccess()) {
-                return new TakeOverConnection(
-                        (EpollDomainSocketChannel) connected.channel(), loops::close);
-            }
-        } catch (IOException _) {
-            // The other side has closed the connection already.
+        TakeOverConnection connection = connected.isSuccess() ? opened.join() : null;
+        if (connection == null) {
+            loops.close();
         }
-        loops.close();
-        return null;
+        return connection;
     }
 
     /**
