@@ -44,11 +44,17 @@ record Predecessor(
         if (!dir.hasDatabase()) {
             return null;
         }
+        Predecessor found = findListening(dir, clock);
+        return found != null ? found : findByLock(dir);
+    }
+
+    /** Like {@link #find}, but finds only a Plinth process that listens for a take-over. */
+    static @Nullable Predecessor findListening(DataDir dir, Clock clock)
+            throws IOException, StartException {
         long begin = clock.monotonicNanos();
         do {
             try {
-                Predecessor found = findBySocket(dir);
-                return found != null ? found : findByLock(dir);
+                return findBySocket(dir);
             } catch (EOFException _) {
                 // Either a keyspace's port has closed while the old process offered it, or that
                 // process is stopping and will soon no longer listen. The next attempt tells.

@@ -1,5 +1,7 @@
 package dev.plinth.server.boot.takeover;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.process.SystemdNotifier;
 import dev.plinth.server.boot.takeover.InheritedState.ClosedFiles;
@@ -82,6 +84,12 @@ public final class TakeOver {
 
     private @Nullable DiskFile directoryLock;
 
+    /**
+     * The last process that was seen to listen for a take-over. While it runs, it gets no SIGTERM,
+     * and this process does not start beside it.
+     */
+    private @Nullable OtherProcess lastListener;
+
     /** The old process, from when it is told to stop until this member has started. */
     private @Nullable Predecessor replaced;
 
@@ -116,7 +124,6 @@ public final class TakeOver {
         try {
             lockDirectory();
             OtherProcess process;
-            boolean canHandOver;
             try (Predecessor old = Predecessor.find(dir, clock)) {
                 requireMainProcess(old);
                 if (old == null) {
@@ -132,11 +139,11 @@ public final class TakeOver {
                         old.process().unreclaimableBytes(), MemberCore.systemMemoryBytes());
                 checkFilesAndPorts(old);
                 process = old.process();
-                canHandOver = old.connection() != null;
+                rememberIfListening(old);
             }
             reachStep("checked", process);
             warmUp.run(process::isKnownToBeEnding);
-            return replace(process, canHandOver);
+            return replace(process);
         } catch (IOException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
@@ -199,7 +206,7 @@ public final class TakeOver {
      */
     private @Nullable Predecessor findAgain(OtherProcess known) throws IOException, StartException {
         try {
-            Predecessor old = findAndCheck();
+            Predecessor old = checked(Predecessor.find(dir, clock));
             if (old != null || !known.isEnding()) {
                 return old;
             }
@@ -211,11 +218,11 @@ public final class TakeOver {
         // A process that is exiting still holds its locks and ports for a moment. Wait for its end,
         // or else the checks or the start would fail on them.
         boolean _ = known.awaitEnd(END_LIMIT, clock);
-        return findAndCheck();
+        return checked(Predecessor.find(dir, clock));
     }
 
-    private @Nullable Predecessor findAndCheck() throws IOException, StartException {
-        Predecessor old = Predecessor.find(dir, clock);
+    /** Checks the files and ports if there is an old process, and returns that process. */
+    private @Nullable Predecessor checked(@Nullable Predecessor old) throws StartException {
         if (old != null) {
             try {
                 checkFilesAndPorts(old);
@@ -227,29 +234,40 @@ public final class TakeOver {
         return old;
     }
 
-    /**
-     * @param known the old process that was found before the warm-up
-     * @param canHandOver whether it listened for a take-over then. If so, it never gets SIGTERM
-     */
-    private InheritedState replace(OtherProcess known, boolean canHandOver)
-            throws IOException, StartException {
+    private InheritedState replace(OtherProcess known) throws IOException, StartException {
+        InheritedState inherited = tryToReplace(known);
         long begin = clock.monotonicNanos();
-        do {
-            Predecessor old = findAgain(known);
-            boolean isListening = old != null && old.connection() != null;
-            if (isListening || !canHandOver || known.isEnding()) {
-                InheritedState inherited = old == null ? noPredecessor() : stop(old);
-                if (inherited != null) {
-                    return inherited;
-                }
+        while (inherited == null) {
+            if (clock.monotonicNanos() - begin > RETRY_LIMIT.toNanos()) {
+                throw new StartException("the running process does not hand over; see its log");
             }
-            boolean _ = Polling.until(known::isEnding, RETRY_INTERVAL, clock);
-        } while (clock.monotonicNanos() - begin < RETRY_LIMIT.toNanos());
-        throw new StartException("the running process does not hand over; see its log");
+            OtherProcess latest = requireNonNull(lastListener);
+            boolean _ = Polling.until(latest::isEnding, RETRY_INTERVAL, clock);
+            inherited = tryToReplace(latest);
+        }
+        return inherited;
+    }
+
+    /** Returns null if the old process could hand over, but is restarting or stopping just now. */
+    private @Nullable InheritedState tryToReplace(OtherProcess known)
+            throws IOException, StartException {
+        if (lastListener != null && !lastListener.isEnding()) {
+            Predecessor old = checked(Predecessor.findListening(dir, clock));
+            return old == null ? null : stop(old);
+        }
+        Predecessor old = findAgain(known);
+        return old == null ? noPredecessor() : stop(old);
+    }
+
+    private void rememberIfListening(Predecessor old) {
+        if (old.connection() != null) {
+            lastListener = old.process();
+        }
     }
 
     /** Tells the old process to stop. Returns null if it has abandoned the hand-over. */
     private @Nullable InheritedState stop(Predecessor old) throws IOException, StartException {
+        rememberIfListening(old);
         try {
             // Collect the warm-up's garbage now, so that no collection pauses the start.
             System.gc();

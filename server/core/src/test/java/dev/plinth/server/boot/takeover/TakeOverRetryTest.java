@@ -11,7 +11,10 @@ import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.testing.TestClock;
+import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.LockKind;
+import dev.plinth.walio.io.OpenFlag;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -30,6 +33,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * An old process closes the connection if a keyspace's port closes while it offers its sockets, and
@@ -104,9 +109,15 @@ class TakeOverRetryTest {
         }
     }
 
-    @Test
-    void takeOverIsRefusedIfTheOldProcessRunsButNoLongerListens() throws IOException {
-        try (ListeningSocket listener = listen(Behaviour.HAND_OVER)) {
+    /** A member that stops or starts has its database locked for a while, but no log open. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void oldProcessThatNoLongerListensIsAwaitedUpToTheLimit(boolean hasLock) throws IOException {
+        ListeningSocket listener = listen(Behaviour.HAND_OVER);
+        try (DiskFile database = new LinuxDisk().open(dataDir().database(), 0, OpenFlag.READ)) {
+            if (hasLock) {
+                assertThat(database.tryLock(LockKind.FLOCK_EXCLUSIVE)).isTrue();
+            }
             assertThatThrownBy(() -> newProcess().run(_ -> listener.close()))
                     .isInstanceOf(StartException.class)
                     .hasMessageContaining("does not hand over");
