@@ -35,6 +35,7 @@ final class WireReader {
         java.util.Objects.checkFromIndexSize(0, bytes, array.length);
         pos = 0;
         limit = bytes;
+        field = 0;
     }
 
     /** Moves to the next field. Returns false at the end. */
