@@ -426,10 +426,14 @@ class TlsIT {
         }
     }
 
-    /** It would double the time of a start. A release's runtime has fewer providers than a JDK. */
-    @Test
+    /**
+     * It would double the time of a start. A release's runtime has fewer providers than a JDK. A
+     * unary call uses ctl's own connection, and a streaming call uses grpc-java.
+     */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
     @Tag("archive")
-    void ctlDoesNotLoadBouncyCastle() {
+    void ctlDoesNotLoadBouncyCastle(boolean isStreaming) {
         TestAuthority.Identity client = authority.issue("client", "client");
         try (ServerProcess _ =
                 start(certFlag(), keyFlag(), "--trusted-ca-file=" + authority.certificate())) {
@@ -441,12 +445,13 @@ class TlsIT {
                             "--cacert=" + authority.certificate(),
                             "--cert=" + client.certificate(),
                             "--key=" + client.key(),
-                            "get",
-                            "k");
+                            isStreaming ? "snapshot" : "put",
+                            isStreaming ? "save" : "k",
+                            isStreaming ? dir.resolve("saved.db").toString() : "v");
             CommandRun run =
-                    CommandRun.of(command, Map.of("PLINTH_JAVA_OPTS", "-Xlog:class+load"), "");
+                    CommandRun.of(command, Map.of("PLINTH_TOOL_OPTS", "-Xlog:class+load"), "");
             assertThat(run.succeeded().stdout().lines())
-                    .anyMatch(line -> line.contains("SslHandler"))
+                    .anyMatch(line -> line.contains(isStreaming ? "SslHandler" : "NativeTls"))
                     .noneMatch(line -> line.contains("org.bouncycastle"));
         }
     }
