@@ -160,10 +160,13 @@ class LauncherIT {
                         .map(pid -> Files.readString(Path.of("/proc/" + pid + "/comm")))
                         .contains(name + "\n");
                 if (name.equals("etcd")) {
+                    // The tests of a release use a wrapper, which starts it through another link.
+                    boolean isWrapped = !Launcher.program().equals(Launcher.ofProject());
+                    String path = isWrapped ? "/etcd" : link.toString();
                     assertThat(ProcessHandle.current().children().map(ProcessHandle::pid))
                             .map(pid -> Files.readString(Path.of("/proc/" + pid + "/cmdline")))
                             .anyMatch(line ->
-                                    line.startsWith("etcd\0") && line.contains(link + "\0"));
+                                    line.startsWith("etcd\0") && line.contains(path + "\0"));
                 }
             }
         }
