@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests retries, tokens, lost servers, and views of the client. */
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
@@ -301,6 +302,35 @@ class CallsTest {
             client.kv().put(KEY, VALUE);
             client.kv().put(KEY, VALUE);
             assertThat(server.tokens).containsExactly("", "t1", "t1", "", "t2", "t2");
+        }
+    }
+
+    /** A member refuses a call in this way if users or roles change while the call is running. */
+    @Test
+    void writeWithoutATokenIsRetriedAfterAChangeOfUsers() {
+        try (FakeServer server = new FakeServer();
+                PlinthClient client = PlinthClient.of(server.endpoint())) {
+            server.onPut =
+                    _ -> {
+                        if (server.tokens.size() == 1) {
+                            throw refusal(Reason.AUTH_REVISION_OLD);
+                        }
+                        return PutResponse.getDefaultInstance();
+                    };
+            client.kv().put(KEY, VALUE);
+            assertThat(server.tokens).containsExactly("", "");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"token", "Token", "authorization"})
+    void outdatedTokenInTheProgramsOwnHeaderIsNotSentAgain(String header) {
+        try (FakeServer server = new FakeServer();
+                PlinthClient client = PlinthClient.of(server.endpoint())) {
+            server.onRange = answers(Reason.AUTH_REVISION_OLD, at(7))::apply;
+            Kv kv = client.with(CallOptions.DEFAULT.withMetadata(header, "old")).kv();
+            assertThatThrownBy(() -> kv.get(KEY)).hasMessage(Reason.AUTH_REVISION_OLD.text());
+            assertThat(server.ranges).hasSize(1);
         }
     }
 

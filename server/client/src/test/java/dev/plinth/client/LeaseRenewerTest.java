@@ -138,6 +138,21 @@ class LeaseRenewerTest {
     }
 
     @Test
+    void leaseWithoutATokenSurvivesAChangeOfUsers() throws InterruptedException {
+        try (KeepAlive lease = client.leases().keepAlive(LEASE)) {
+            var stream = server.renewals.take();
+            assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
+            stream.responses()
+                    .onError(
+                            Status.INVALID_ARGUMENT
+                                    .withDescription(Reason.AUTH_REVISION_OLD.text())
+                                    .asRuntimeException());
+            assertThat(server.renewals.take().asked().take().getID()).isEqualTo(LEASE);
+            assertThat(lease.isAlive()).isTrue();
+        }
+    }
+
+    @Test
     void rejectedLeaseDoesNotEndTheOthers() throws InterruptedException {
         try (KeepAlive one = client.leases().keepAlive(LEASE)) {
             var stream = server.renewals.take();

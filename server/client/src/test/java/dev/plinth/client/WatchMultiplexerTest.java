@@ -89,6 +89,23 @@ class WatchMultiplexerTest {
         }
     }
 
+    @Test
+    void watchWithoutATokenIsCreatedAgainAfterAChangeOfUsers() throws InterruptedException {
+        try (WatchCursor watch = client.watches().open(ALL)) {
+            var first = server.watches.take();
+            WatchResponse refusal =
+                    created(creation(first), 4).toBuilder()
+                            .setWatchId(-1)
+                            .setCanceled(true)
+                            .setCancelReason(Reason.AUTH_REVISION_OLD.text())
+                            .build();
+            first.responses().onNext(refusal);
+            var second = server.watches.take();
+            second.responses().onNext(created(creation(second), 4));
+            assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
+        }
+    }
+
     /** etcd's grpc-proxy does this. */
     @Test
     void serverMayChooseOtherWatchIds() throws InterruptedException {

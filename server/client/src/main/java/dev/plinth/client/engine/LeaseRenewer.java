@@ -307,7 +307,8 @@ public final class LeaseRenewer {
                             && EtcdError.of(status.getDescription()) == EtcdError.NO_LEADER;
             if (hasLostLeader) {
                 reportAllLost(status);
-            } else if (isRefusal.test(status) && !rpc.mayTryOtherToken(status.getDescription())) {
+            } else if (isRefusal.test(status)
+                    && !rpc.mayAuthenticateAgain(status.getDescription(), headers)) {
                 // The server responds in order, so it has refused the oldest unanswered request.
                 reportRefused(from.pending.peek(), status);
             }

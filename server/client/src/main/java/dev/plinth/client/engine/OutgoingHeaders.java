@@ -27,6 +27,13 @@ public record OutgoingHeaders(boolean requiresLeader, Map<String, String> extraH
         return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
     }
 
+    /** Whether the program has put a token of its own into the further headers. */
+    boolean hasOwnToken() {
+        return extraHeaders.keySet().stream()
+                .anyMatch(name ->
+                        name.equalsIgnoreCase("token") || name.equalsIgnoreCase("authorization"));
+    }
+
     /** Returns the headers for gRPC, with a token unless that is empty. */
     Metadata toMetadata(String token) {
         Metadata headers = new Metadata();

@@ -89,6 +89,15 @@ public record RetryRules(
     }
 
     /**
+     * Whether a call was refused only because users or roles changed while it was running. It has
+     * then changed nothing, and a client that is known by its certificate can simply repeat it. A
+     * token in the program's own header would be refused again.
+     */
+    static boolean isCausedByAuthChange(@Nullable String errorText, OutgoingHeaders headers) {
+        return EtcdError.of(errorText) == EtcdError.AUTH_REVISION_OLD && !headers.hasOwnToken();
+    }
+
+    /**
      * Returns how long to wait after {@code attempts} attempts have failed. It is 0 within a round.
      */
     long pauseNanos(int attempts, int serverCount, RandomGenerator random) {

@@ -149,6 +149,14 @@ public final class RpcClient implements AutoCloseable {
         return hasCredentials && RetryRules.needsNewToken(refusal);
     }
 
+    /**
+     * Whether a call that got the error text {@code refusal} may succeed if the server
+     * authenticates it again, by a new token or by the client's certificate.
+     */
+    boolean mayAuthenticateAgain(@Nullable String refusal, OutgoingHeaders headers) {
+        return mayTryOtherToken(refusal) || RetryRules.isCausedByAuthChange(refusal, headers);
+    }
+
     /** Converts the status of a stream that has ended into an exception. */
     Throwable failure(Status status) {
         return failureMapper.of(status, /* mayBeApplied= */ false);
@@ -478,8 +486,9 @@ public final class RpcClient implements AutoCloseable {
             } else if (sendsToken && RetryRules.needsNewToken(status.getDescription())) {
                 // A call with such a token has changed nothing, so even a write may be repeated.
                 retryAfterPause(() -> attemptWith(tokens.replace(token)));
-            } else if (settings.retries()
-                    .mayRetry(isSafeToRepeat, status, transports.serverCount())) {
+            } else if (RetryRules.isCausedByAuthChange(status.getDescription(), headers)
+                    || settings.retries()
+                            .mayRetry(isSafeToRepeat, status, transports.serverCount())) {
                 retryAfterPause(this::attempt);
             } else {
                 fail(status, !isSafeToRepeat);

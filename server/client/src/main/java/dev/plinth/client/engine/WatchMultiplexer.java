@@ -332,12 +332,12 @@ public final class WatchMultiplexer {
     }
 
     /**
-     * Ends a watch that the server refuses, unless its token was the reason. The token belongs to
-     * the stream, so a new token needs a new stream, and all watches move to that one.
+     * Ends a watch that the server refuses, unless another authentication may help. The token
+     * belongs to the stream, so a new token needs a new stream, and all watches move to that one.
      */
     private void handleRefusal(Stream from, ResumableWatch watch, WatchResponse response) {
         String reason = GoStatus.description(response.getCancelReason());
-        if (rpc.mayTryOtherToken(reason) && tokensRefused < TOKEN_RETRIES_MAX) {
+        if (rpc.mayAuthenticateAgain(reason, headers) && tokensRefused < TOKEN_RETRIES_MAX) {
             tokensRefused++;
             dropStream(from);
         } else {
@@ -389,7 +389,7 @@ public final class WatchMultiplexer {
                 && EtcdError.of(status.getDescription()) == EtcdError.NO_LEADER) {
             return false;
         }
-        if (rpc.mayTryOtherToken(status.getDescription())) {
+        if (rpc.mayAuthenticateAgain(status.getDescription(), headers)) {
             return tokensRefused++ < TOKEN_RETRIES_MAX;
         }
         return canReopen.test(status);
