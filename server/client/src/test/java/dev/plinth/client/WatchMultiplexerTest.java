@@ -90,18 +90,18 @@ class WatchMultiplexerTest {
     }
 
     @Test
-    void watchWithoutATokenIsCreatedAgainAfterAChangeOfUsers() throws InterruptedException {
+    void watchWithoutATokenIsCreatedAgainOnItsStreamAfterAChangeOfUsers()
+            throws InterruptedException {
         try (WatchCursor watch = client.watches().open(ALL)) {
-            var first = server.watches.take();
+            var stream = server.watches.take();
             WatchResponse refusal =
-                    created(creation(first), 4).toBuilder()
+                    created(creation(stream), 4).toBuilder()
                             .setWatchId(-1)
                             .setCanceled(true)
                             .setCancelReason(Reason.AUTH_REVISION_OLD.text())
                             .build();
-            first.responses().onNext(refusal);
-            var second = server.watches.take();
-            second.responses().onNext(created(creation(second), 4));
+            stream.responses().onNext(refusal);
+            stream.responses().onNext(created(creation(stream), 4));
             assertThat(watch.next()).isInstanceOf(WatchSignal.Created.class);
         }
     }

@@ -89,9 +89,9 @@ public record RetryRules(
     }
 
     /**
-     * Whether a call was refused only because users or roles changed while it was running. It has
-     * then changed nothing, and a client that is known by its certificate can simply repeat it. A
-     * token in the program's own header would be refused again.
+     * Whether a call was refused only because users or roles changed while it was running. A member
+     * checks that before it changes a key, so a client that is known by its certificate can repeat
+     * even a write. A token in the program's own header would be refused again.
      */
     static boolean isCausedByAuthChange(@Nullable String errorText, OutgoingHeaders headers) {
         return EtcdError.of(errorText) == EtcdError.AUTH_REVISION_OLD && !headers.hasOwnToken();

@@ -267,11 +267,13 @@ public final class WatchMultiplexer {
         List<ResumableWatch> lost = new ArrayList<>(watches.values());
         watches.clear();
         lost.sort(Comparator.comparingLong(ResumableWatch::id).reversed());
-        for (ResumableWatch watch : lost) {
-            if (watch.stage() != ResumableWatch.Stage.ENDED) {
-                watch.rewind();
-                watchesToCreate.addFirst(watch);
-            }
+        lost.forEach(this::createAgain);
+    }
+
+    private void createAgain(ResumableWatch watch) {
+        if (watch.stage() != ResumableWatch.Stage.ENDED) {
+            watch.rewind();
+            watchesToCreate.addFirst(watch);
         }
     }
 
@@ -334,12 +336,18 @@ public final class WatchMultiplexer {
     /**
      * Ends a watch that the server refuses, unless another authentication may help. The token
      * belongs to the stream, so a new token needs a new stream, and all watches move to that one.
+     * Without a token, the other watches stay, because a quiet one may be too old to resume.
      */
     private void handleRefusal(Stream from, ResumableWatch watch, WatchResponse response) {
         String reason = GoStatus.description(response.getCancelReason());
         if (rpc.mayAuthenticateAgain(reason, headers) && tokensRefused < TOKEN_RETRIES_MAX) {
             tokensRefused++;
-            dropStream(from);
+            if (rpc.mayTryOtherToken(reason)) {
+                dropStream(from);
+            } else {
+                watches.remove(watch.id());
+                createAgain(watch);
+            }
         } else {
             if (response.getCompactRevision() != 0) {
                 // The server keeps a watch whose revision was compacted, and would not respond to
