@@ -118,7 +118,7 @@ final class WritePathProbe {
 
     private Candidate open(WritePath writePath, MemorySegment zeros) throws IOException {
         Path filePath = directory.resolve("probe-" + writePath.label() + ".tmp");
-        SegmentFile file = SegmentFile.create(disk, filePath, writePath, /* sync= */ true);
+        SegmentFile file = SegmentFile.create(disk, filePath, writePath, /* isSyncEnabled= */ true);
         try {
             file.writer().ftruncate(0);
             file.writer().pwrite(zeros, 0);
