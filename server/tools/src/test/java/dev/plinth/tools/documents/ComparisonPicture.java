@@ -81,7 +81,7 @@ final class ComparisonPicture {
                 page.pair("Restart of one small member", "s", start, "time until ready"),
                 page.pair(
                         "p99 in the 15 s after all members restart", "ms", start, "three members"),
-                page.pair("p99 under a light load of small puts", "ms", beside, "undisturbed, one"),
+                page.pair("p99 of light puts on one member", "ms", beside, "undisturbed, one"),
                 page.pair("CPU time for a restart", "s", start, "CPU time until ready"));
     }
 
