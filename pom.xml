@@ -85,7 +85,10 @@
     <test.args></test.args>
     <!-- Unit tests end too soon to gain from the optimizing compiler. Long campaigns do: -Dtest.compiler= -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
-    <!-- How many JVMs run unit tests side by side. Each needs seconds to warm up. Modules whose tests wait set more. -->
+    <!--
+      How many JVMs run unit tests side by side. Each needs seconds to warm up, so modules with few tests set 1. Modules
+      whose tests wait set more.
+    -->
     <test.forks>1C</test.forks>
     <!-- JVM options that the unit tests of a module need. The module sets them. -->
     <test.opens></test.opens>
@@ -94,6 +97,11 @@
     <skip.unit.tests>${skipTests}</skip.unit.tests>
     <!-- Which process tests (*IT) run, as an expression of JUnit tags. docs/develop/contributing.md explains the tags. -->
     <it.tags>main &amp; !gate</it.tags>
+    <!--
+      When the core and the steward make a class archive for their process tests. Later modules make it out of date, so
+      it only pays if more than the default tests run.
+    -->
+    <early.class.archive.phase>none</early.class.archive.phase>
     <!-- How many JVMs run process tests side by side. These tests spend much of their time waiting. -->
     <it.forks>3</it.forks>
     <!-- Like test.compiler, for the members that process tests start. .ci/release gives them the optimizing compiler. -->
@@ -734,6 +742,18 @@
         <!-- As in .ci/release: the optimizing compiler, but only the first calls of the warm-up. -->
         <it.compiler>-Dplinth.warmUp.millicores=1000</it.compiler>
         <skip.unit.tests>true</skip.unit.tests>
+        <early.class.archive.phase>pre-integration-test</early.class.archive.phase>
+      </properties>
+    </profile>
+    <profile>
+      <id>tagged-process-tests</id>
+      <activation>
+        <property>
+          <name>it.tags</name>
+        </property>
+      </activation>
+      <properties>
+        <early.class.archive.phase>pre-integration-test</early.class.archive.phase>
       </properties>
     </profile>
     <profile>

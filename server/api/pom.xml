@@ -12,6 +12,10 @@
   <artifactId>plinth-server-api</artifactId>
   <name>Plinth server API: protobuf and gRPC</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.protobuf</groupId>

@@ -12,6 +12,10 @@
   <artifactId>plinth-server-audit</artifactId>
   <name>Plinth audit: the audit log</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>

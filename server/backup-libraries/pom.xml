@@ -13,6 +13,10 @@
   <artifactId>plinth-backup</artifactId>
   <name>Plinth backup libraries: zstd, encryption and S3</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>

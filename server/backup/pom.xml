@@ -12,6 +12,10 @@
   <artifactId>plinth-server-backup</artifactId>
   <name>Plinth backup: continuous backup and restore</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>

@@ -11,4 +11,8 @@
 
   <artifactId>plinth-cli</artifactId>
   <name>Plinth cli: the command-line parser, and values as text</name>
+
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
 </project>

@@ -12,6 +12,10 @@
   <artifactId>plinth-server-connections</artifactId>
   <name>Plinth connections: outgoing connections, TLS and certificates</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.netty</groupId>

@@ -187,7 +187,7 @@
   <properties>
     <dist>${maven.multiModuleProjectDirectory}/target/dist</dist>
     <class.archive>server</class.archive>
-    <class.archive.phase>pre-integration-test</class.archive.phase>
+    <class.archive.phase>${early.class.archive.phase}</class.archive.phase>
     <test.forks>1.5C</test.forks>
     <!-- Lincheck needs these. -->
     <test.opens>-XX:+EnableDynamicAgentLoading --add-opens java.base/jdk.internal.misc=ALL-UNNAMED --add-opens java.base/java.util=ALL-UNNAMED --add-exports java.base/jdk.internal.util=ALL-UNNAMED</test.opens>

@@ -12,6 +12,10 @@
   <artifactId>plinth-server-diagnostics</artifactId>
   <name>Plinth diagnostics: the service behind du, top and doctor</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>

@@ -12,6 +12,10 @@
   <artifactId>plinth-proxy</artifactId>
   <name>Plinth proxies: gateway and grpc-proxy</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>

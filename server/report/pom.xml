@@ -11,4 +11,8 @@
 
   <artifactId>plinth-report</artifactId>
   <name>Plinth report: HTML pages, charts and progress bars for the tools</name>
+
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
 </project>

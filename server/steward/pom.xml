@@ -70,7 +70,7 @@
   <properties>
     <!-- This jar is on the server's class path, so the archive that the core has made is out of date. -->
     <class.archive>server</class.archive>
-    <class.archive.phase>pre-integration-test</class.archive.phase>
+    <class.archive.phase>${early.class.archive.phase}</class.archive.phase>
   </properties>
 
   <build>

@@ -7,6 +7,7 @@ import dev.plinth.mvcc.buffer.RevisionSegment;
 import dev.plinth.mvcc.watch.RecordingSink;
 import dev.plinth.mvcc.watch.WatchRequest;
 import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.function.Consumer;
@@ -23,7 +24,7 @@ class LargeEntryTest {
 
     @Test
     void deletingManyKeysKeepsLittleOnTheHeap() {
-        check(300_000, 8, 0, txn -> txn.deleteRange(new byte[1], ALL), 0);
+        check(Sizes.of(150_000, 300_000), 8, 0, txn -> txn.deleteRange(new byte[1], ALL), 0);
     }
 
     @Test

@@ -15,6 +15,7 @@ import java.security.spec.ECGenParameterSpec;
 import java.security.spec.NamedParameterSpec;
 import java.security.spec.RSAKeyGenParameterSpec;
 import java.util.Base64;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class JwtTokensTest {
+    private static final Map<JwtMethod, KeyPair> PAIRS = new EnumMap<>(JwtMethod.class);
     private static final Base64.Encoder URL = Base64.getUrlEncoder().withoutPadding();
 
     private final AtomicLong nowMillis = new AtomicLong(1_700_000_000_000L);
@@ -46,6 +48,16 @@ class JwtTokensTest {
         HS256,
         HS384,
         HS512
+    }
+
+    /** The tests share their keys, because RSA keys take long to make. */
+    private static KeyPair sharedPair(JwtMethod method) throws GeneralSecurityException {
+        KeyPair pair = PAIRS.get(method);
+        if (pair == null) {
+            pair = pair(method);
+            PAIRS.put(method, pair);
+        }
+        return pair;
     }
 
     private static KeyPair pair(JwtMethod method) throws GeneralSecurityException {
@@ -70,7 +82,7 @@ class JwtTokensTest {
         if (method.name().startsWith("HS")) {
             files.put("priv", "a secret of some length, in raw bytes".getBytes(UTF_8));
         } else {
-            KeyPair pair = pair(method);
+            KeyPair pair = sharedPair(method);
             files.put("priv", pem("PRIVATE KEY", pair.getPrivate()));
             files.put("pub", pem("PUBLIC KEY", pair.getPublic()));
         }
@@ -233,7 +245,7 @@ class JwtTokensTest {
             })
     void invalidOptionsAreRefused(String options, String message) throws Exception {
         writeKeys(JwtMethod.RS256);
-        files.put("other", pem("PUBLIC KEY", pair(JwtMethod.RS256).getPublic()));
+        files.put("other", pem("PUBLIC KEY", sharedPair(JwtMethod.RS384).getPublic()));
         files.put("text", "nothing of the kind".getBytes(UTF_8));
         assertThatThrownBy(() -> tokens(options))
                 .isInstanceOf(JwtException.class)
