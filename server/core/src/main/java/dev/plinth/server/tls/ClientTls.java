@@ -4,7 +4,6 @@ import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.handshake.DialingSslContext;
 import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.sockets.TlsFastPath;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
 import java.time.InstantSource;
@@ -51,6 +50,6 @@ public final class ClientTls {
         handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_TIMEOUT_MILLIS);
         // observeHandshake() adds a handler that records the outcome of the handshake, and returns
         // the connection.
-        TlsFastPath.addAround(handler, sslContext.observeHandshake(connection).pipeline());
+        sslContext.observeHandshake(connection).pipeline().addLast(handler);
     }
 }

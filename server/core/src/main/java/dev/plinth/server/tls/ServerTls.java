@@ -6,7 +6,6 @@ import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsEngineSelector;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogRateLimiter;
-import dev.plinth.server.sockets.TlsFastPath;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
 import dev.plinth.server.x509.RevocationList;
@@ -146,17 +145,15 @@ public final class ServerTls {
         String host = PostHandshakeCheck.host(connection);
         pipeline.addLast(new ServerNameSniffer());
         // BoringSSL refuses some good client certificates, so TlsEngineSelector chooses between it
-        // and
-        // the JDK's engine for each connection.
+        // and the JDK's engine for each connection.
         if (settings.demandsCertificate()) {
-            TlsFastPath.addAround(
+            pipeline.addLast(
                     new TlsEngineSelector(
-                            tlsContext, settings.isForPeers(), host, HANDSHAKE_TIMEOUT_MILLIS),
-                    pipeline);
+                            tlsContext, settings.isForPeers(), host, HANDSHAKE_TIMEOUT_MILLIS));
         } else {
             SslHandler handler = tlsContext.context(host).newHandler(connection.alloc());
             handler.setHandshakeTimeoutMillis(HANDSHAKE_TIMEOUT_MILLIS);
-            TlsFastPath.addAround(handler, pipeline);
+            pipeline.addLast(handler);
         }
         pipeline.addLast(new PostHandshakeCheck(rules));
     }
