@@ -116,6 +116,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         private boolean isLengthRead;
         private @Nullable Message message;
         private boolean isRefused;
+        private volatile boolean isMalformed;
         private volatile long begunNanos;
 
         // Guarded by this.
@@ -232,6 +233,11 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         }
 
         @Override
+        public void malformed() {
+            isMalformed = true;
+        }
+
+        @Override
         public void aborted() {
             synchronized (this) {
                 isAborted = true;
@@ -327,11 +333,11 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
 
         /**
          * Keeps the received part, in case the sender continues. Discards it if the transfer has no
-         * name.
+         * name, or if the part may have wrong bytes.
          */
         private void keepPartOrDiscard() {
             IncomingDatabase incoming = database;
-            if (transferName == null || incoming == null) {
+            if (transferName == null || incoming == null || isMalformed) {
                 discard();
             } else {
                 partialSnapshots.keep(

@@ -36,6 +36,9 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
     public void channelRead(ChannelHandlerContext context, Object part) throws IOException {
         try {
             if (part instanceof HttpObject object && object.decoderResult().isFailure()) {
+                if (body != null) {
+                    body.malformed();
+                }
                 throw new IOException("malformed request", object.decoderResult().cause());
             }
             if (part instanceof HttpRequest request) {

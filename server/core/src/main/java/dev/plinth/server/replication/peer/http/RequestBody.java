@@ -11,6 +11,12 @@ public interface RequestBody {
     /** The body is complete. */
     void end() throws IOException;
 
+    /**
+     * The body's HTTP framing is broken, so the last parts may have had wrong bytes. {@link
+     * #aborted} follows.
+     */
+    default void malformed() {}
+
     /** The connection ended in the middle of the body. */
     default void aborted() {}
 

@@ -33,17 +33,25 @@ import io.netty.handler.codec.http.DefaultHttpContent;
 import io.netty.handler.codec.http.DefaultHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpRequestEncoder;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.codec.http.LastHttpContent;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Receives a snapshot on a disk that accepts no data. */
+/** Receives snapshots that fail halfway. */
 class SnapshotEndpointTest {
     private static final PeerIdentity SELF =
             new PeerIdentity(1, 2, "3.7.1", WireForm.V3_7, List::of);
@@ -67,6 +75,25 @@ class SnapshotEndpointTest {
         @Override
         public void discard() {
             // There is no file.
+        }
+    }
+
+    private static final class PartialFile implements SnapshotSink.IncomingDatabase {
+        private boolean isDiscarded;
+
+        @Override
+        public void write(ByteBuffer bytes) {
+            bytes.position(bytes.limit());
+        }
+
+        @Override
+        public Snapshot persist(Snapshot announced) {
+            throw new AssertionError("the snapshot is incomplete");
+        }
+
+        @Override
+        public void discard() {
+            isDiscarded = true;
         }
     }
 
@@ -94,18 +121,13 @@ class SnapshotEndpointTest {
 
     @Test
     void failedWriteReleasesAllDataThatArrives() {
-        EmbeddedChannel channel = new EmbeddedChannel(new PeerConnection(router()));
-        var request =
-                new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.POST, "/raft/snapshot");
-        PeerHeaders.addIdentity(request.headers(), SELF);
-        channel.writeInbound(request, new DefaultHttpContent(head()));
+        EmbeddedChannel channel = new EmbeddedChannel(new PeerConnection(router(new FullDisk())));
+        channel.writeInbound(request(HttpMethod.POST), new DefaultHttpContent(head()));
         ByteBuf written = piece();
         ByteBuf waiting = piece();
         ByteBuf late = piece();
         channel.writeInbound(new DefaultHttpContent(written), new DefaultHttpContent(waiting));
-        while (!diskWork.isEmpty()) {
-            diskWork.remove().run();
-        }
+        runDiskWork();
         channel.writeInbound(new DefaultHttpContent(late));
 
         FullHttpResponse response = channel.readOutbound();
@@ -113,6 +135,45 @@ class SnapshotEndpointTest {
         response.release();
         assertThat(List.of(written, waiting, late)).allMatch(piece -> piece.refCnt() == 0);
         assertThat(channel.isOpen()).isFalse();
+    }
+
+    /** If a chunk does not end where it should, its data may already have had foreign bytes. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void interruptedTransferCanResumeUnlessItWasMalformed(boolean isMalformed) {
+        PartialFile file = new PartialFile();
+        PeerRouter router = router(file);
+        EmbeddedChannel sender = new EmbeddedChannel(new HttpRequestEncoder());
+        HttpRequest post = request(HttpMethod.POST);
+        HttpUtil.setTransferEncodingChunked(post, true);
+        sender.writeOutbound(post, new DefaultHttpContent(head()));
+        EmbeddedChannel upload =
+                new EmbeddedChannel(new HttpServerCodec(), new PeerConnection(router));
+        upload.writeInbound(sender.outboundMessages().toArray());
+        String chunk = isMalformed ? "4\r\nabcdef\r\n" : "4\r\nab";
+        upload.writeInbound(Unpooled.copiedBuffer(chunk, StandardCharsets.US_ASCII));
+        upload.finishAndReleaseAll();
+        runDiskWork();
+
+        EmbeddedChannel progress = new EmbeddedChannel(new PeerConnection(router));
+        progress.writeInbound(request(HttpMethod.GET), LastHttpContent.EMPTY_LAST_CONTENT);
+        FullHttpResponse response = progress.readOutbound();
+        assertThat(response.status().code()).isEqualTo(isMalformed ? 404 : 204);
+        response.release();
+        assertThat(file.isDiscarded).isEqualTo(isMalformed);
+    }
+
+    private void runDiskWork() {
+        while (!diskWork.isEmpty()) {
+            diskWork.remove().run();
+        }
+    }
+
+    private static HttpRequest request(HttpMethod method) {
+        var request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, method, "/raft/snapshot");
+        PeerHeaders.addIdentity(request.headers(), SELF);
+        request.headers().set(PeerHeaders.TRANSFER, "a");
+        return request;
     }
 
     private static ByteBuf head() {
@@ -132,7 +193,7 @@ class SnapshotEndpointTest {
         return Unpooled.buffer().writeZero(PIECE_BYTES);
     }
 
-    private PeerRouter router() {
+    private PeerRouter router(SnapshotSink.IncomingDatabase file) {
         NettyPeerTransport transport =
                 new NettyPeerTransport(
                         SELF,
@@ -149,7 +210,7 @@ class SnapshotEndpointTest {
                         QuietLog.create());
         return new PeerRouter(
                 transport,
-                _ -> new FullDisk(),
+                _ -> file,
                 new MemberEndpoints(new FakeMember(), TestClock.STOPPED),
                 null,
                 null,
