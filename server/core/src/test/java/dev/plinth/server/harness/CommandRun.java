@@ -16,6 +16,12 @@ public record CommandRun(List<String> command, String stdout, String stderr, int
 
     public static CommandRun of(
             List<String> command, Map<String, String> environment, String stdin) {
+        return of(command, environment, stdin, LIMIT);
+    }
+
+    /** Runs a command that needs more time than a single call of a tool, such as a script. */
+    public static CommandRun of(
+            List<String> command, Map<String, String> environment, String stdin, Duration limit) {
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().putAll(environment);
         try {
@@ -25,10 +31,10 @@ public record CommandRun(List<String> command, String stdout, String stderr, int
             try (var in = process.getOutputStream()) {
                 in.write(stdin.getBytes(StandardCharsets.UTF_8));
             }
-            if (!process.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)) {
+            if (!process.waitFor(limit.toSeconds(), TimeUnit.SECONDS)) {
                 process.destroyForcibly();
                 throw new AssertionError(
-                        command + " did not end within " + LIMIT + ": " + stderr.join());
+                        command + " did not end within " + limit + ": " + stderr.join());
             }
             return new CommandRun(command, stdout.join(), stderr.join(), process.exitValue());
         } catch (IOException e) {

@@ -42,6 +42,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class DamagedPagesIT {
     private static final String WAITS = "waiting instead of ending again";
     private static final String STOPS_WRITING = "this member takes no more writes";
+    private static final String INDEX_SAVED = "the next start will not read the damaged page";
     private static final String REPAIRED = "the repaired member has its vote again";
     private static final List<String> SHORT_LOG =
             List.of("--snapshot-count=25", "--snapshot-catchup-entries=10");
@@ -108,6 +109,10 @@ class DamagedPagesIT {
             ClusterNode.assertSameHash(members);
             assertThat(load.unreadable(victim)).isZero();
         } else {
+            if (kind.keepsWrites && !kind.needsStop) {
+                // Until this small database has a saved index, a start reads all of its pages.
+                victim.process().awaitLine(INDEX_SAVED);
+            }
             victim.process().kill();
             restart(victim);
             work(victim, kind);
@@ -283,7 +288,7 @@ class DamagedPagesIT {
         damage(DamagedPageKind.CURRENT_LEAF, node);
         assertThatThrownBy(() -> node.keys().range(get("/registry/current")))
                 .hasMessageContaining("checksum mismatch");
-        node.process().awaitLine("the next start will not read the damaged page");
+        node.process().awaitLine(INDEX_SAVED);
         return node;
     }
 

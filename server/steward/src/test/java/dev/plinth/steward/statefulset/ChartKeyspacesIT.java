@@ -17,6 +17,7 @@ import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -37,6 +38,9 @@ class ChartKeyspacesIT {
 
     /** It needs quotes in the shell and in a flag's list. */
     private static final String ODD_NAME = "O'Neil, \"$HOME\"";
+
+    /** The Job runs {@code plinth ctl} five times, and each run gets the usual minute. */
+    private static final Duration JOB_LIMIT = Duration.ofMinutes(5);
 
     @TempDir Path dir;
 
@@ -232,7 +236,7 @@ class ChartKeyspacesIT {
             words.replaceAll(word -> word.replace(text(mount, "mountPath") + "/", folder));
         }
         String path = Launcher.program().getParent() + ":" + System.getenv("PATH");
-        return CommandRun.of(words, Map.of("PATH", path), "");
+        return CommandRun.of(words, Map.of("PATH", path), "", JOB_LIMIT);
     }
 
     /** The HTTP status that a client gets under this server name. */

@@ -153,7 +153,10 @@ final class Pods implements AutoCloseable {
         for (Pod pod : pods.values()) {
             for (String probe : List.of("startupProbe", "livenessProbe", "readinessProbe")) {
                 while (!passes(pod, probe)) {
-                    if (!pod.process().handle().isAlive() || Instant.now().isAfter(limit)) {
+                    if (!pod.process().handle().isAlive()) {
+                        throw new AssertionError(pod.host() + " has ended; its log says why");
+                    }
+                    if (Instant.now().isAfter(limit)) {
                         throw new AssertionError(pod.host() + " fails its " + probe);
                     }
                     LockSupport.parkNanos(PROBE_NANOS);
