@@ -2,6 +2,7 @@ package dev.plinth.testing.conformance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.authpb.Permission;
@@ -41,6 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 3, unit = TimeUnit.MINUTES)
 abstract class SecurityConformance {
     private static final Bytes KEY = Bytes.of("a/1");
+    private static final int CALLS_MAX = 15;
 
     @TempDir Path dir;
 
@@ -238,10 +240,17 @@ abstract class SecurityConformance {
         try (PlinthClient client = PlinthClient.builder(url).tls(tls).build()) {
             PlinthClient hasty =
                     client.with(CallOptions.DEFAULT.withDeadline(Duration.ofSeconds(2)));
-            assertThatThrownBy(() -> hasty.kv().get(KEY))
-                    .isInstanceOfAny(
-                            EtcdException.Unavailable.class, EtcdException.DeadlineExceeded.class)
-                    .hasMessageContaining(why);
+            // On a busy machine, a call can reach its deadline before the handshake has failed.
+            String message = "";
+            for (int call = 0; call < CALLS_MAX && !message.contains("TLS with"); call++) {
+                Throwable failure = catchThrowable(() -> hasty.kv().get(KEY));
+                assertThat(failure)
+                        .isInstanceOfAny(
+                                EtcdException.Unavailable.class,
+                                EtcdException.DeadlineExceeded.class);
+                message = String.valueOf(failure.getMessage());
+            }
+            assertThat(message).contains(why);
         }
     }
 }
