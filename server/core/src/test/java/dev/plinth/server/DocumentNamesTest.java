@@ -2,7 +2,7 @@ package dev.plinth.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.walio.peers.Launcher;
+import dev.plinth.server.harness.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * in the code, so a rename shows which pages need the new name.
  */
 class DocumentNamesTest {
-    private static final Path TOP = Launcher.ofProject().resolveSibling("");
+    private static final Path TOP = Checkout.TOP;
     private static final Path ARCHITECTURE = TOP.resolve("docs/develop/architecture.md");
 
     /** {@code `Type`}, {@code `package.Type`} or {@code `Type.member`}. */
@@ -43,13 +43,8 @@ class DocumentNamesTest {
 
     @BeforeAll
     static void readTheCode() throws IOException {
-        try (Stream<Path> files = Files.walk(TOP)) {
-            for (Path file :
-                    files.filter(file -> file.toString().endsWith(".java"))
-                            .filter(file -> file.toString().contains("/src/"))
-                            .toList()) {
-                CODE.put(file, Files.readString(file));
-            }
+        for (Path file : Checkout.files(".*/src/.*\\.java")) {
+            CODE.put(file, Files.readString(file));
         }
         for (String text : CODE.values()) {
             WORD.matcher(text).results().forEach(word -> WORDS.add(word.group()));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.GoFlag;
-import dev.plinth.walio.peers.Launcher;
+import dev.plinth.server.harness.Checkout;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * surface/effects.tsv}.
  */
 class FlagEffectsTest {
-    private static final Path TOP = Launcher.ofProject().resolveSibling("");
+    private static final Path TOP = Checkout.TOP;
 
     private static List<String[]> rows() throws IOException {
         try (InputStream in = FlagEffectsTest.class.getResourceAsStream("/surface/effects.tsv")) {
@@ -55,13 +55,7 @@ class FlagEffectsTest {
 
     @Test
     void listedTestsExist() throws IOException {
-        List<Path> tests;
-        try (Stream<Path> files = Files.walk(TOP)) {
-            tests =
-                    files.filter(file -> file.toString().endsWith(".java"))
-                            .filter(file -> file.toString().contains("src/test/"))
-                            .toList();
-        }
+        List<Path> tests = Checkout.files(".*/src/test/.*\\.java");
         List<String> missing = new ArrayList<>();
         for (String[] row : rows()) {
             if (!row[2].equals("-") && !exists(row[2], tests)) {

@@ -2,7 +2,7 @@ package dev.plinth.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.walio.peers.Launcher;
+import dev.plinth.server.harness.Checkout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -16,7 +16,6 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -45,34 +44,23 @@ class TidyTest {
     private static final Pattern NUMBER =
             Pattern.compile("%[-+ 0,(#]*[0-9]*(?:\\.[0-9]+)?[dfeEgG]|(?:format|printf)\\(\\s*\"$");
 
-    private static Path top = Path.of("");
+    private static final Path TOP = Checkout.TOP;
     private static List<Path> sources = List.of();
 
     @BeforeAll
     static void findSources() throws IOException {
-        top = Launcher.ofProject().resolveSibling("");
-        try (Stream<Path> files = Files.walk(top)) {
-            sources =
-                    files.filter(Files::isRegularFile)
-                            .filter(file -> !isGenerated(top.relativize(file)))
-                            .toList();
-        }
-        assertThat(sources).as("sources below %s", top).hasSizeGreaterThan(100);
-    }
-
-    private static boolean isGenerated(Path file) {
-        for (Path part : file) {
-            if (Set.of("target", ".git", ".peers", ".idea").contains(part.toString())) {
-                return true;
-            }
-        }
-        return file.toString().contains(".etcd/");
+        sources =
+                Checkout.files(".*").stream()
+                        .filter(Files::isRegularFile)
+                        .filter(file -> !TOP.relativize(file).toString().contains(".etcd/"))
+                        .toList();
+        assertThat(sources).as("sources below %s", TOP).hasSizeGreaterThan(100);
     }
 
     /** The product's source files. Samples are excluded, because they look like users' code. */
     private static List<Path> java(String part) {
         return sources.stream()
-                .filter(file -> !file.startsWith(top.resolve("server/testing/samples")))
+                .filter(file -> !file.startsWith(TOP.resolve("server/testing/samples")))
                 .filter(file -> file.toString().endsWith(".java"))
                 .filter(file -> file.toString().contains(part))
                 .toList();
@@ -93,7 +81,7 @@ class TidyTest {
             for (String line : text(file).split("\n", -1)) {
                 number++;
                 if (pattern.matcher(line).find()) {
-                    found.add(top.relativize(file) + ":" + number + ": " + line.strip());
+                    found.add(TOP.relativize(file) + ":" + number + ": " + line.strip());
                 }
             }
         }
@@ -106,7 +94,7 @@ class TidyTest {
         for (Path file : java("/src/main/java/")) {
             if (!file.endsWith("module-info.java")
                     && !Files.exists(file.resolveSibling("package-info.java"))) {
-                missing.add(top.relativize(file));
+                missing.add(TOP.relativize(file));
             }
         }
         assertThat(missing).isEmpty();
@@ -120,9 +108,9 @@ class TidyTest {
     void packagesAreSmall() {
         Set<Path> exceptions =
                 Set.of(
-                        top.resolve("raft/src/main/java/dev/plinth/raft"),
-                        top.resolve("walio/src/main/java/dev/plinth/walio/io"),
-                        top.resolve("server/client/src/main/java/dev/plinth/client"));
+                        TOP.resolve("raft/src/main/java/dev/plinth/raft"),
+                        TOP.resolve("walio/src/main/java/dev/plinth/walio/io"),
+                        TOP.resolve("server/client/src/main/java/dev/plinth/client"));
         Map<Path, Long> classes =
                 java("/src/").stream()
                         .filter(file -> !file.endsWith("package-info.java"))
@@ -155,7 +143,7 @@ class TidyTest {
         List<String> huge = new ArrayList<>();
         for (Path file : sources) {
             if (Files.size(file) > FILE_BYTES_MAX) {
-                huge.add(top.relativize(file) + " " + Files.size(file));
+                huge.add(TOP.relativize(file) + " " + Files.size(file));
             }
         }
         assertThat(huge).isEmpty();
@@ -178,7 +166,7 @@ class TidyTest {
                 Path meant = target.isEmpty() ? file : file.resolveSibling(target);
                 if (!Files.exists(meant)
                         || (place != null && !anchors(meant).contains(place.substring(1)))) {
-                    dead.add(top.relativize(file) + ": " + links.group());
+                    dead.add(TOP.relativize(file) + ": " + links.group());
                 }
             }
         }
@@ -216,7 +204,7 @@ class TidyTest {
                                 && (between.isEmpty()
                                         || (between.startsWith("@") && !between.contains(";")));
                 if (!isDocumented) {
-                    bare.add(top.relativize(file) + ": " + declared.group(1));
+                    bare.add(TOP.relativize(file) + ": " + declared.group(1));
                 }
             }
         }
@@ -232,13 +220,13 @@ class TidyTest {
     void numberFormatsIgnoreTheLocale() {
         List<String> found = new ArrayList<>();
         for (Path file : java("/src/main/java/")) {
-            if (file.startsWith(top.resolve("jmh"))) {
+            if (file.startsWith(TOP.resolve("jmh"))) {
                 continue;
             }
             Matcher formats = FORMAT_BY_LOCALE.matcher(text(file));
             while (formats.find()) {
                 if (NUMBER.matcher(formats.group()).find()) {
-                    found.add(top.relativize(file) + ": " + formats.group());
+                    found.add(TOP.relativize(file) + ": " + formats.group());
                 }
             }
         }

@@ -2,21 +2,18 @@ package dev.plinth.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.Checkout;
 import dev.plinth.server.testing.LimitTable;
 import dev.plinth.server.testing.LimitTable.Limit;
-import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that the table of limits matches the code, and that the tests that it names exist. */
 class LimitsTest {
-    private static final Path TOP = Launcher.ofProject().resolveSibling("");
-
     @Test
     void tableMatchesTheCode() {
         List<String> wrong = new ArrayList<>();
@@ -31,15 +28,10 @@ class LimitsTest {
     @Test
     void testsNamedInTheTableExist() throws IOException {
         List<String> missing = new ArrayList<>();
-        try (Stream<Path> files = Files.walk(TOP)) {
-            List<Path> tests =
-                    files.filter(file -> file.toString().endsWith(".java"))
-                            .filter(file -> file.toString().contains("src/test/"))
-                            .toList();
-            for (Limit limit : LimitTable.all()) {
-                if (!limit.test().isEmpty() && !exists(limit.test(), tests)) {
-                    missing.add(limit.test());
-                }
+        List<Path> tests = Checkout.files(".*/src/test/.*\\.java");
+        for (Limit limit : LimitTable.all()) {
+            if (!limit.test().isEmpty() && !exists(limit.test(), tests)) {
+                missing.add(limit.test());
             }
         }
         assertThat(missing).isEmpty();

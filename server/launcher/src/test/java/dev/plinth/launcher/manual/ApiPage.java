@@ -4,6 +4,7 @@ import static dev.plinth.launcher.manual.Page.code;
 
 import dev.plinth.server.clients.gateway.EndpointTable;
 import dev.plinth.server.clients.status.HttpRoute;
+import dev.plinth.server.harness.Checkout;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.routes.Route;
 import java.util.HashMap;

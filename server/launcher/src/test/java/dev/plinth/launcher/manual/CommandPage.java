@@ -1,5 +1,6 @@
 package dev.plinth.launcher.manual;
 
+import dev.plinth.server.harness.Checkout;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,8 +1,9 @@
 package dev.plinth.launcher.manual;
 
-import static dev.plinth.launcher.manual.Checkout.TOP;
+import static dev.plinth.server.harness.Checkout.TOP;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,6 +3,7 @@ package dev.plinth.launcher.manual;
 import static dev.plinth.launcher.manual.Page.code;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.Checkout;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

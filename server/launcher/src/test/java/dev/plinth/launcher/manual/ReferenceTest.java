@@ -2,6 +2,7 @@ package dev.plinth.launcher.manual;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

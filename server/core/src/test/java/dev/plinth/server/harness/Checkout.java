@@ -1,4 +1,4 @@
-package dev.plinth.launcher.manual;
+package dev.plinth.server.harness;
 
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
@@ -13,9 +13,12 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** The source files of the project. */
-final class Checkout {
-    static final Path TOP = Launcher.ofProject().resolveSibling("");
+/**
+ * The source files of the project. It never enters the build's folders, where other modules may be
+ * deleting files meanwhile.
+ */
+public final class Checkout {
+    public static final Path TOP = Launcher.ofProject().resolveSibling("");
 
     private static final Set<String> NO_SOURCES = Set.of("target", ".git", ".peers", ".idea");
     private static final Pattern JOINT = Pattern.compile("\"\\s*\\+\\s*\"");
@@ -23,7 +26,7 @@ final class Checkout {
     private Checkout() {}
 
     /** The files whose path below the top of the checkout matches, in the order of their paths. */
-    static List<Path> files(String pattern) throws IOException {
+    public static List<Path> files(String pattern) throws IOException {
         Pattern wanted = Pattern.compile(pattern);
         List<Path> files = new ArrayList<>();
         Files.walkFileTree(
@@ -48,7 +51,7 @@ final class Checkout {
         return files;
     }
 
-    static String text(Path file) {
+    public static String text(Path file) {
         try {
             return Files.readString(file);
         } catch (IOException e) {
@@ -57,12 +60,12 @@ final class Checkout {
     }
 
     /** The text of a source file, in which strings that the formatter has split are whole again. */
-    static String code(Path file) {
+    public static String code(Path file) {
         return JOINT.matcher(text(file)).replaceAll("");
     }
 
     /** The rows of one of the lists that {@code SurfaceIT} checks against a running member. */
-    static List<String[]> surface(String list) {
+    public static List<String[]> surface(String list) {
         return text(TOP.resolve("server/core/src/test/resources/surface").resolve(list))
                 .lines()
                 .map(line -> line.split("\t", -1))
