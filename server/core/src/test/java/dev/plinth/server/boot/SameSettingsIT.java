@@ -206,7 +206,8 @@ class SameSettingsIT {
                             });
             String initial = line.group(2);
             if (initial != null && !initial.isEmpty() && !values.contains(initial)) {
-                values.add(initial);
+                // A space would begin the next setting. Only a default in JSON has any.
+                values.add(initial.replace(" ", ""));
             }
             values.forEach(value -> settings.add(name + "=" + value));
         }
@@ -297,8 +298,7 @@ class SameSettingsIT {
         }
         try (ServerProcess etcd = ServerProcess.in(dir, program, 0, start.flags())) {
             // The log may go elsewhere, so its lines cannot tell that etcd is ready. With some
-            // values,
-            // etcd neither ends nor becomes ready.
+            // values, etcd neither ends nor becomes ready.
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(15);
             while (etcd.handle().isAlive() && System.nanoTime() < deadline) {
                 if (responds(start.httpUrl())) {

@@ -266,6 +266,8 @@ final class MetricComparison {
                 if (pair.isOld() && series.contains("\"Txn\"")) {
                     // Of several faults in a transaction, 3.5 finds another one first.
                     series = series.replaceFirst("NotFound|OutOfRange", "InvalidArgument");
+                    // One of those faults, a compacted revision, counts as a success.
+                    series = series.replace("success=\"false\"", "success=\"true\"");
                 }
                 values.merge(series, Double.valueOf(line.substring(blank + 1)), Double::sum);
             }
