@@ -373,7 +373,7 @@ final class TortureRound {
             throws IOException, InterruptedException {
         if (features.hasAutopilot()) {
             progress.accept(
-                    "          autopilot: " + new AutopilotCheck(context).checkNoOverlaps());
+                    "          autopilot: " + new AutopilotCheck(context).checkNoOverlaps(voters));
         }
         if (backup != null) {
             progress.accept("          backup: " + backup.check());

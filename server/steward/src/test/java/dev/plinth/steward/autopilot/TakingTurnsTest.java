@@ -26,6 +26,19 @@ class TakingTurnsTest {
     }
 
     @Test
+    void learnerThatRespondsTakesTurnsWithTheVoters() {
+        for (int seed = 0; seed < 20; seed++) {
+            FakeCluster four = new FakeCluster(seed, 0, 0, 0);
+            var _ = four.addLearner(/* wantsVote= */ false);
+            four.pass(10);
+            four.members.forEach(member -> member.holds(900, 100));
+            four.pass(90);
+            assertThat(four.actions).as("seed %d", seed).hasSize(4).doesNotHaveDuplicates();
+            assertThat(four.actorsMax).as("seed %d", seed).isEqualTo(1);
+        }
+    }
+
+    @Test
     void nothingHappensWhileAVoterIsDownOrHasJustComeBack() {
         cluster.member(3).isUp = false;
         cluster.member(1).holds(900, 100);

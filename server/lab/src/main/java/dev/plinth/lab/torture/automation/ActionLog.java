@@ -31,6 +31,10 @@ final class ActionLog {
             OffsetDateTime begin,
             OffsetDateTime end,
             boolean hasSucceeded) {
+        boolean isChange() {
+            return name.equals("promote") || name.equals("move-leader");
+        }
+
         @Override
         public String toString() {
             return "%s of %s from %s to %s".formatted(name, member, begin, end);
@@ -57,9 +61,23 @@ final class ActionLog {
         }
     }
 
-    /** Returns a description of each action that began before the previous one had ended. */
-    List<String> overlaps() {
-        List<Action> sorted = actions.stream().sorted(Comparator.comparing(Action::begin)).toList();
+    /**
+     * Returns a description of each action that began before another one had ended, although it had
+     * to wait. A change of voters or leader need not wait for maintenance. Only the voters' actions
+     * count, because nobody waits for a learner that a fault has cut off.
+     */
+    List<String> overlaps(List<String> voters) {
+        return actions.stream()
+                .filter(action -> voters.contains(action.member()))
+                .sorted(Comparator.comparing(Action::begin))
+                .collect(Collectors.partitioningBy(Action::isChange))
+                .values()
+                .stream()
+                .flatMap(sameKind -> overlapsAmong(sameKind).stream())
+                .toList();
+    }
+
+    private static List<String> overlapsAmong(List<Action> sorted) {
         List<String> found = new ArrayList<>();
         for (int i = 1; i < sorted.size(); i++) {
             if (sorted.get(i).begin().isBefore(sorted.get(i - 1).end())) {

@@ -11,11 +11,12 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
  * The checks of {@code plinth torture --autopilot}: the cluster accepts writes again without an
- * operator's help, and no two members run their maintenance at the same time.
+ * operator's help, and no two voters run their maintenance at the same time.
  */
 public final class AutopilotCheck {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -76,8 +77,10 @@ public final class AutopilotCheck {
     /**
      * Reads the members' logs, and reports a violation wherever two actions of the autopilot
      * overlap in time. Returns a summary of the actions for the report.
+     *
+     * @param voters the names of the members with a vote
      */
-    public String checkNoOverlaps() throws IOException {
+    public String checkNoOverlaps(List<String> voters) throws IOException {
         ActionLog actions = new ActionLog();
         for (StoreAccess member : context.members()) {
             // Read as ISO 8859-1, which accepts any byte, because a killed process may have left
@@ -89,7 +92,7 @@ public final class AutopilotCheck {
                 actions.read(member.name(), lines.filter(line -> !line.contains("\"keyspace\":")));
             }
         }
-        actions.overlaps()
+        actions.overlaps(voters)
                 .forEach(text -> context.reportViolation("autopilots act one at a time", text));
         return actions.summary();
     }
