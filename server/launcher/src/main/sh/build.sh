@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154  # the launcher sets dist, home, java and self
+# shellcheck shell=sh disable=SC2154  # the launcher sets command, dist, home, java and self
 # The part of the launcher that builds a checkout. A release does not contain it.
 
 # Maven's last step creates this file (server/launcher/pom.xml), so a build that fails or is killed leaves none.
@@ -76,6 +76,7 @@ build_if_needed() {
       echo "plinth: the project is not built yet; building it, which takes about a minute"
     fi
     run_maven
+    [ "$command" != train ] || exit 0
     # Training only makes later starts faster, so nothing waits for it. It ends by itself.
     PLINTH_BUILD=off nice "$self" train </dev/null >"$home/target/training.log" 2>&1 9>&- &
   ) >&2 9>"$home/target/build.lock"

@@ -145,6 +145,17 @@ class NewCheckoutTest {
     }
 
     @Test
+    void trainStartsNoSecondTrainingAfterItsBuild() throws IOException, InterruptedException {
+        // Nobody reads this pipe here, so a second training would wait for ever.
+        Files.delete(checkout.resolve("trained"));
+        Process command = start("train", Map.of());
+        Files.writeString(checkout.resolve("go"), "0\n");
+        assertThat(rest(command.inputReader(), command)).contains(PROGRESS);
+        assertThat(checkout.resolve("target/dist/lib/server.aot")).exists();
+        assertThat(checkout.resolve("target/training.log")).doesNotExist();
+    }
+
+    @Test
     void aBuildThatFailedIsDoneAgain() throws IOException, InterruptedException {
         Process failed = start();
         BufferedReader output = failed.inputReader();
