@@ -47,16 +47,22 @@ public final class RatioFiles {
      */
     public void recordAndCompare(Ratios ratios, Consumer<String> output)
             throws IOException, ToolFailure {
-        if (outputFile != null) {
-            ratios.write(outputFile);
-        }
-        if (baselineFile != null) {
-            List<String> worse = ratios.worseThan(baselineFile);
-            output.accept(
-                    worse.isEmpty() ? "nothing is worse than before" : String.join("\n", worse));
-            if (!worse.isEmpty()) {
-                throw ToolFailure.silent(ToolFailure.ERROR);
+        // Both flags may name the same file, so it must be read first.
+        try {
+            if (baselineFile != null) {
+                report(ratios.worseThan(baselineFile), output);
             }
+        } finally {
+            if (outputFile != null) {
+                ratios.write(outputFile);
+            }
+        }
+    }
+
+    private static void report(List<String> worse, Consumer<String> output) throws ToolFailure {
+        output.accept(worse.isEmpty() ? "nothing is worse than before" : String.join("\n", worse));
+        if (!worse.isEmpty()) {
+            throw ToolFailure.silent(ToolFailure.ERROR);
         }
     }
 }

@@ -3,10 +3,14 @@ package dev.plinth.lab.tables;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +48,23 @@ class RatiosTest {
                 .containsExactly(
                         "worse than before: PUT, 1 member: rate: x1.50, was x2.00",
                         "worse than before: PUT, 1 member: latency: x0.70, was x0.50");
+    }
+
+    @Test
+    void comparesWithFileBeforeOverwritingIt() throws Exception {
+        Path file = folder.resolve("ratios");
+        ratios(2, 0.5).write(file);
+        Command command = new Command("compare", "").flags(RatioFiles.RECORD, RatioFiles.AGAINST);
+        List<String> words = List.of("--record=" + file, "--against=" + file);
+        RatioFiles files = new RatioFiles(ParsedFlags.parse(command, words));
+        List<String> output = new ArrayList<>();
+
+        assertThatThrownBy(() -> files.recordAndCompare(ratios(1, 0.5), output::add))
+                .isInstanceOf(ToolFailure.class);
+
+        assertThat(output)
+                .containsExactly("worse than before: PUT, 1 member: rate: x1.00, was x2.00");
+        assertThat(Files.readString(file)).contains("rate\t1.000");
     }
 
     @Test
