@@ -65,6 +65,9 @@ final class ActionLog {
      * Returns a description of each action that began before another one had ended, although it had
      * to wait. A change of voters or leader need not wait for maintenance. Only the voters' actions
      * count, because nobody waits for a learner that a fault has cut off.
+     *
+     * <p>Maintenance must wait for a change, but this method cannot check that: the logs do not
+     * show which of the two members claimed its turn first.
      */
     List<String> overlaps(List<String> voters) {
         return actions.stream()
