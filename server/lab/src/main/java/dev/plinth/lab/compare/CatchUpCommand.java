@@ -141,6 +141,7 @@ final class CatchUpCommand extends PeerMeasurement {
                 result.leaderMebibytesDuring = peak.bytes() / MEBI;
             }
         }
+        cluster.requireLeader(leader);
         result.snapshots = follower.snapshotsSent() - snapshotsBefore;
         return result;
     }

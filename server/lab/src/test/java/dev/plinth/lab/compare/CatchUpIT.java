@@ -20,6 +20,9 @@ class CatchUpIT {
     private static final String SERVER_FLAGS =
             " server --snapshot-catchup-entries=100 --snapshot-send-rate=16777216";
 
+    /** The figures are those of one leader, which a busy machine must not depose. */
+    private static final String STABLE_LEADER = " --election-timeout=10000";
+
     @TempDir Path dir;
 
     @Test
@@ -29,7 +32,7 @@ class CatchUpIT {
                         List.of(
                                 "catch-up",
                                 "--peer",
-                                "plinth=" + Launcher.program() + SERVER_FLAGS,
+                                "plinth=" + Launcher.program() + SERVER_FLAGS + STABLE_LEADER,
                                 "--dir=" + dir,
                                 "--behind=" + BEHIND_MEBIBYTES,
                                 "--val-size=8192",
