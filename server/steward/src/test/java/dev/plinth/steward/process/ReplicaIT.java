@@ -143,6 +143,7 @@ class ReplicaIT {
                                 Launcher.program().toString(),
                                 "ctl",
                                 "doctor",
+                                "--command-timeout=30s",
                                 "--endpoints=" + replica.endpoint())
                         .stdout();
         assertThat(findings).contains("3 examined, 2 of them replicas").doesNotContain("learner");

@@ -24,6 +24,7 @@ class BackupControlIT {
                         List.of(
                                 Launcher.program().toString(),
                                 "ctl",
+                                "--command-timeout=30s",
                                 "--endpoints=" + node.endpoint()));
         command.addAll(List.of(words.split(" ")));
         return CommandRun.of(command, Map.of(), "");
