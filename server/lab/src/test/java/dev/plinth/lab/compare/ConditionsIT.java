@@ -160,11 +160,13 @@ class ConditionsIT {
 
     @Test
     void watchersOnAReplicaGetAllEvents() {
+        // On a busy machine, an election or a request's timeout would end the measurement.
+        String server = Launcher.program() + " server --election-timeout=10000";
         PeerCommandRun run =
                 PeerCommandRun.of(
                         List.of(
                                 "replica",
-                                "--peer=plinth=" + Launcher.program() + " server",
+                                "--peer=plinth=" + server,
                                 "--dir=" + dir,
                                 "--watchers=200",
                                 "--rounds=1",
