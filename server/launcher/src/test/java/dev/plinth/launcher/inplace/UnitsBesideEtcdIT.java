@@ -170,12 +170,13 @@ class UnitsBesideEtcdIT extends BesideEtcd {
                                     + HARMLESS
                                     + "; do kill -$signal $member; done; client put key value; stop | head -1"),
                     // The shell must not fork, because it blocks all signals while it does.
+                    // The JVM warns if SIGUSR2 happens to reach a thread that it does not know.
                     new Scenario(
                             "harmless signals to ctl, and its program's signals",
                             GET
                                     + "lock $PORT -- sh -c 'for signal in $0; do kill -$signal $PPID; done; exec grep ^Sig[IB] /proc/self/status' \""
                                     + HARMLESS
-                                    + "\" | sed 's/\\t.*\\(.......\\)$/ \\1/'"),
+                                    + "\" | sed '/stray SR signal/d; s/\\t.*\\(.......\\)$/ \\1/'"),
                     new Scenario("SIGHUP", "serve; stop HUP"),
                     new Scenario(
                             "ignored SIGINT and SIGHUP",
