@@ -215,7 +215,7 @@ final class CheckedStore {
                     } catch (DatabaseException.Failed | UncheckedIOException e) {
                         // The fault was meant for the store's own threads. A checkpoint writes the
                         // database and then, if one is due, a snapshot file.
-                        if (String.valueOf(e.getMessage()).contains("(injected)")) {
+                        if (InjectedFaults.caused(e)) {
                             return;
                         }
                         throw e;

@@ -109,7 +109,7 @@ final class ReplicaTransport implements ReplicaNetwork.Attachment, LinkedReplica
             return;
         } catch (DatabaseException.Failed | UncheckedIOException e) {
             // The transfer's checkpoint has met a fault of the disk, which ends only the transfer.
-            if (!String.valueOf(e.getMessage()).contains("(injected)")) {
+            if (!InjectedFaults.caused(e)) {
                 throw e;
             }
             sent(message.to(), false);
