@@ -29,32 +29,33 @@ def is_blank(value):
     return all(map(is_blank, value.values())) if isinstance(value, dict) else not value
 
 
-def listed(api, version, kind):
+def listed(api, version, kind, revision):
+    """The objects as they were at that revision, because controllers keep changing them."""
     version = version.replace("resource.k8s.io/v1beta2", "resource.k8s.io/v1")
     base = f"/apis/{version}" if "/" in version else f"/api/{version}"
     # A few kinds are stored in a version that is no longer served, or are not served at all.
     status, text = api.send("GET", base)
     resources = [] if status == 404 else json.loads(text)["resources"]
     names = [each["name"] for each in resources if each["kind"] == kind and "/" not in each["name"]]
-    return api.get(f"{base}/{names[0]}")["items"] if names else []
+    query = f"resourceVersion={revision}&resourceVersionMatch=Exact"
+    return api.get(f"{base}/{names[0]}?{query}")["items"] if names else []
 
 
 def compare_with_api_server(node, api, variables):
     node.type(f"kubectl --kubeconfig /etc/kubernetes/admin.conf create --validate=false"
               f" -f {Path(__file__).resolve().with_name('objects.yaml')}")
     stored, found, compared = {}, set(), set()
-    for pair in json.loads(node.type(variables + "plinth ctl get /registry/ --prefix --decode k8s -w json"))["kvs"]:
+    response = json.loads(node.type(variables + "plinth ctl get /registry/ --prefix --decode k8s -w json"))
+    for pair in response["kvs"]:
         value = json.loads(base64.b64decode(pair["value"]))
         if "fields" in value:
             found.add(f"{value['apiVersion']} {value['kind']} has no field names")
         value["metadata"]["resourceVersion"] = str(pair["mod_revision"])
         stored.setdefault((value.pop("apiVersion"), value.pop("kind")), {})[str(pair["mod_revision"])] = value
     for (version, kind), by_revision in stored.items():
-        for theirs in listed(api, version, kind):
-            # An object that has changed meanwhile has another revision.
-            if ours := by_revision.get(theirs["metadata"]["resourceVersion"]):
-                compared.add(kind)
-                found.update(differences(ours, theirs, kind))
+        for theirs in listed(api, version, kind, response["header"]["revision"]):
+            compared.add(kind)
+            found.update(differences(by_revision[theirs["metadata"]["resourceVersion"]], theirs, kind))
     assert found <= DEFAULTED, "\n".join(sorted(found - DEFAULTED))
     assert len(compared) >= KINDS_MIN, compared
     print(f"--decode k8s agrees with the API server on {len(compared)} kinds")
