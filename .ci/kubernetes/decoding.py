@@ -3,6 +3,8 @@ import base64
 import json
 from pathlib import Path
 
+from machines import wait_for
+
 KINDS_MIN = 30
 # The API server fills these in when it reads the object. They are not stored.
 DEFAULTED = {"PersistentVolumeClaim.status.phase: None instead of 'Pending'",
@@ -37,8 +39,12 @@ def listed(api, version, kind, revision):
     status, text = api.send("GET", base)
     resources = [] if status == 404 else json.loads(text)["resources"]
     names = [each["name"] for each in resources if each["kind"] == kind and "/" not in each["name"]]
-    query = f"resourceVersion={revision}&resourceVersionMatch=Exact"
-    return api.get(f"{base}/{names[0]}?{query}")["items"] if names else []
+    if not names:
+        return []
+    path = f"{base}/{names[0]}?resourceVersion={revision}&resourceVersionMatch=Exact"
+    # The member has just restarted, and the API server answers 504 while its cache is behind the revision.
+    wait_for(f"the cache of {path}", lambda: api.send("GET", path)[0] != 504)
+    return api.get(path)["items"]
 
 
 def compare_with_api_server(node, api, variables):
