@@ -82,11 +82,6 @@ public final class StoppedReplicas {
                         disk, new DataDir(disk, dataDir, walDir, log), walDir != null, log);
     }
 
-    /** Returns the folders that contain all files of a member's replicas. */
-    public static List<Path> rootFolders(DataDir member) {
-        return ReplicaFolders.rootFolders(member);
-    }
-
     /** Returns all replicas, sorted by the name of their directory. Changes nothing. */
     public List<ReplicaDirectory> list() throws IOException {
         List<ReplicaDirectory> found = new ArrayList<>();

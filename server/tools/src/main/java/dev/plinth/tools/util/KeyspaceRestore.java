@@ -26,16 +26,17 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionService;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -199,23 +200,22 @@ final class KeyspaceRestore {
 
     private List<Outcome> restoreAll(List<Keyspace> keyspaces) throws IOException, ToolFailure {
         List<Outcome> outcomes = new ArrayList<>();
-        AtomicBoolean isCancelled = new AtomicBoolean();
-        try (ExecutorService threads = Executors.newFixedThreadPool(THREADS)) {
-            CompletionService<Optional<Outcome>> completions =
-                    new ExecutorCompletionService<>(threads);
+        BlockingQueue<Runnable> waiting = new LinkedBlockingQueue<>();
+        try (ExecutorService threads =
+                new ThreadPoolExecutor(
+                        THREADS, THREADS, /* keepAliveTime= */ 0, TimeUnit.SECONDS, waiting)) {
+            CompletionService<Outcome> completions = new ExecutorCompletionService<>(threads);
             for (Keyspace each : keyspaces) {
-                var _ =
-                        completions.submit(() ->
-                                isCancelled.get() ? Optional.empty() : Optional.of(restore(each)));
+                var _ = completions.submit(() -> restore(each));
             }
             try {
                 while (outcomes.size() < keyspaces.size()) {
-                    outcomes.add(completions.take().get().orElseThrow());
+                    outcomes.add(completions.take().get());
                     printOutcome(outcomes.getLast(), outcomes.size() + " of " + keyspaces.size());
                 }
             } finally {
-                // After a failure, the tasks that have not begun do nothing.
-                isCancelled.set(true);
+                // After a failure, only the keyspaces that already have a thread are completed.
+                waiting.clear();
             }
         } catch (ExecutionException e) {
             if (e.getCause() instanceof ToolFailure failure) {

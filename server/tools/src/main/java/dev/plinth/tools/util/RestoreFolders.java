@@ -1,7 +1,6 @@
 package dev.plinth.tools.util;
 
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.storage.DataDir;
@@ -31,9 +30,9 @@ import org.jspecify.annotations.Nullable;
  * file in the data directory keeps a member from starting until the restore has ended. It also lets
  * the next attempt continue after an interruption.
  *
- * <p>Unless {@link #commit} was called, closing removes everything that the restore has made. Only
- * the keyspaces that are complete stay, together with the marker, so that the next attempt need not
- * read them again.
+ * <p>Unless {@link #commit} was called, closing removes everything that the restore has made. But
+ * after {@link #keepMarkerOnFailure}, or if an earlier attempt has left the marker, closing removes
+ * only the main store.
  */
 final class RestoreFolders implements AutoCloseable {
     /** Every ext4 volume has this folder. */
@@ -58,6 +57,7 @@ final class RestoreFolders implements AutoCloseable {
      */
     private boolean isOwner;
 
+    private boolean keepsMarker;
     private boolean isCommitted;
 
     /**
@@ -191,6 +191,14 @@ final class RestoreFolders implements AutoCloseable {
     }
 
     /**
+     * From now on, a failure leaves the marker, so that no member starts with an empty store. It
+     * also leaves the complete keyspaces, so that the next attempt need not read them again.
+     */
+    void keepMarkerOnFailure() {
+        keepsMarker = true;
+    }
+
+    /**
      * Ends a successful restore: syncs the new folders, and removes the marker, so that a member
      * can start on them.
      */
@@ -220,23 +228,11 @@ final class RestoreFolders implements AutoCloseable {
     private void discard() throws IOException {
         if (isOwner) {
             deleteMainStore();
-            // The first folder has the keyspaces' replicas. If there are any, keep them and the
-            // marker for the next attempt.
-            List<Path> keyspaceFolders = StoppedReplicas.rootFolders(dir);
-            if (!Objects.requireNonNullElse(listNames(keyspaceFolders.getFirst()), List.of())
-                    .isEmpty()) {
+            if (isResumed || keepsMarker) {
                 return;
-            }
-            for (Path folder : keyspaceFolders) {
-                deleteTree(folder);
             }
             deleteTree(scratch());
             Files.delete(dir.unfinishedRestore());
-            if (isResumed && !Files.isSymbolicLink(dir.wal())) {
-                // Remove the log's folder too. The first attempt has created it, and a new restore
-                // would refuse to start if it exists, even empty.
-                createdFolders.addFirst(dir.wal());
-            }
         }
         for (Path folder : createdFolders) {
             try {

@@ -210,6 +210,9 @@ record SnapshotRestore(UtilContext context) {
                             dir.database(),
                             Options.etcd().withLockWait(context.lockWait(flags)))) {
                 toRestore = clearNewerVersionAndReadCatalog(database, compat, main, data);
+                if (!toRestore.keyspaces().isEmpty()) {
+                    folders.keepMarkerOnFailure();
+                }
                 result =
                         new KeyspaceRestore(
                                         context,

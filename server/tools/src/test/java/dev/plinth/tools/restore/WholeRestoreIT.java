@@ -176,6 +176,30 @@ class WholeRestoreIT {
     }
 
     @Test
+    @Tag("gate")
+    void memberRefusesToStartAfterAnOutageAtTheFirstKeyspace() throws Exception {
+        try (Site site = new Site(folder, 1)) {
+            site.hasWalDirs = true;
+            site.startAll();
+            site.create("shop");
+            site.backUp("shop", "main");
+            site.lose(".lost");
+            Path backup = folder.resolve("backups/keyspaces/shop");
+            Path aside = Files.move(backup, folder.resolve("shop"));
+            Files.createSymbolicLink(backup, Path.of("shop"));
+
+            assertThat(failing(site.restore(1, ""))).contains("stopped at keyspace shop");
+            assertThatThrownBy(() -> site.start(1)).hasMessageContaining("has not finished");
+
+            Files.delete(backup);
+            Files.move(aside, backup);
+            ok(site.restore(1, ""));
+            site.startAll();
+            assertThat(site.value("shop", "name")).isEqualTo("shop");
+        }
+    }
+
+    @Test
     void keyspaceThatTheMainStoresBackupDoesNotKnowYetIsNamed() throws Exception {
         try (Site site = new Site(folder, 1)) {
             site.start(1, "--backup-interval=1h");

@@ -171,6 +171,20 @@ class SnapshotRestoreTest {
         assertThat(folder.resolve("data").toFile().list()).containsExactly("member");
     }
 
+    /** Without the marker, a member would start with an empty store. */
+    @Test
+    void killedRestoreStaysUnfinishedIfTheNextAttemptFails() throws IOException {
+        Path data = Files.createDirectory(folder.resolve("data"));
+        Path mark = Files.createFile(data.resolve("restore.unfinished"));
+        Files.writeString(folder.resolve("text.db"), "not a snapshot");
+
+        assertThat(restore("text.db --data-dir=data --wal-dir=log")).isOne();
+        assertThat(mark).exists();
+
+        assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).as(this::errors).isZero();
+        assertThat(data.toFile().list()).containsExactly("member");
+    }
+
     /** Scripts wait for etcdutl's last line. */
     @Test
     void defragmentationOfTheRestoredMemberLogsItsEnd() throws IOException {
