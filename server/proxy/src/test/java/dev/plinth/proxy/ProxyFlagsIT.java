@@ -171,6 +171,8 @@ class ProxyFlagsIT {
                 proxy.awaitLine(second);
                 ctl(second, "member", "remove", oldId);
                 old.awaitExit();
+                // Until then, etcd would forward the put to the removed leader, and lose it.
+                added.awaitLine("became leader");
                 proxy.awaitLine("\"endpoints\":[\"" + second + "\"]");
                 requireServed(Bytes.of("value"));
                 assertThat(Http.get(front, "/metrics")).contains("etcd_server_is_leader 1");
