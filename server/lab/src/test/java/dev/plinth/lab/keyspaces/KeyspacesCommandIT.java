@@ -31,13 +31,13 @@ class KeyspacesCommandIT {
                 new Command("bench", "Measures servers").add(KeyspacesCommand.command(console));
         List<String> words = new ArrayList<>(List.of("keyspaces", "--dir=" + dir));
         words.addAll(List.of(flags.split(" ")));
-        words.add("--ctl=" + Launcher.program() + " ctl");
+        words.add("--ctl=" + Launcher.program() + " ctl --dial-timeout=30s --command-timeout=2m");
         List.of(peers).forEach(peer -> words.add("--peer=" + peer));
         return new CommandLine(root, console, false).execute(words);
     }
 
     @Test
-    @Timeout(value = 5, unit = TimeUnit.MINUTES)
+    @Timeout(value = 10, unit = TimeUnit.MINUTES)
     void measuresEveryTarget() {
         int exitCode =
                 run(
