@@ -12,6 +12,10 @@ import org.junit.jupiter.api.io.TempDir;
  * A follower that is 64 MiB behind gets a single snapshot, no matter how much is written meanwhile,
  * and neither side holds all of it in memory. Only {@code plinth bench catch-up} looks at the
  * times.
+ *
+ * <p>The follower is stopped, not paused. The transfer of a snapshot survives a pause, so a paused
+ * follower may get one from before the missed writes. These then follow as log entries, which both
+ * members may keep in memory.
  */
 class CatchUpIT {
     private static final int BEHIND_MEBIBYTES = 64;
@@ -37,8 +41,7 @@ class CatchUpIT {
                                 "--behind=" + BEHIND_MEBIBYTES,
                                 "--val-size=8192",
                                 "--seconds=1",
-                                "--warm-up=2000",
-                                "--pause"));
+                                "--warm-up=2000"));
         assertThat(run.exitCode()).as(run.err()).isZero();
         String table = run.out();
         System.out.println(table);
