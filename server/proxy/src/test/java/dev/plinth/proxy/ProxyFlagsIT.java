@@ -171,7 +171,7 @@ class ProxyFlagsIT {
                 proxy.awaitLine(second);
                 ctl(second, "member", "remove", oldId);
                 old.awaitExit();
-                // Until then, etcd would forward the put to the removed leader, and lose it.
+                // Until b leads, etcd would forward the put to the removed leader, and lose it.
                 added.awaitLine("became leader");
                 proxy.awaitLine("\"endpoints\":[\"" + second + "\"]");
                 requireServed(Bytes.of("value"));
