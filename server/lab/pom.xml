@@ -12,6 +12,14 @@
   <artifactId>plinth-lab</artifactId>
   <name>Plinth laboratory: benchmarks and torture</name>
 
+  <properties>
+    <!--
+      These process tests run one at a time. Some load all cores, and others need members that keep up with a fixed rate
+      of calls.
+    -->
+    <it.forks>1</it.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>

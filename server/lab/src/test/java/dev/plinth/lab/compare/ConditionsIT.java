@@ -169,6 +169,8 @@ class ConditionsIT {
                                 "--peer=plinth=" + server,
                                 "--dir=" + dir,
                                 "--watchers=200",
+                                // A cold leader on a busy machine falls behind at the default rate.
+                                "--rate=20",
                                 "--rounds=1",
                                 "--seconds=1",
                                 "--warm-up=100"));
