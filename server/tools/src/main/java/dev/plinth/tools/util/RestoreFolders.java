@@ -104,6 +104,8 @@ final class RestoreFolders implements AutoCloseable {
             createFolder(dir.snap());
             createWithParents(dir.wal().toAbsolutePath());
             createWithParents(scratch().toAbsolutePath());
+            // A later attempt would not know that these folders are new.
+            syncParentsOfCreatedFolders();
         } catch (IOException e) {
             throw ToolFailure.error(FileErrors.text(e));
         }
@@ -148,17 +150,23 @@ final class RestoreFolders implements AutoCloseable {
             throw ToolFailure.error(
                     "the unfinished restore in %s has its log in %s; give the same --wal-dir, or delete both"
                             .formatted(dir.root(), SafeText.of(recordedLogPath)));
-        } else if (!logPath.equals("member/wal") && hasWalFiles()) {
-            // A restore writes its log last, so an unfinished restore rarely has log files. An
-            // operator has probably put an old log back here.
-            throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" has a log; move it aside");
         }
+        requireNoLog(dir.wal());
+        requireNoLog(dir.member().resolve("wal"));
         isOwner = true;
     }
 
-    private boolean hasWalFiles() {
-        return Objects.requireNonNullElse(listNames(dir.wal()), List.<String>of()).stream()
-                .anyMatch(name -> name.endsWith(".wal"));
+    /**
+     * A restore writes its log last, so an unfinished restore rarely has one. An operator has
+     * probably put an old member back, and the restore must not delete it.
+     */
+    private void requireNoLog(Path folder) throws ToolFailure {
+        List<String> names = Objects.requireNonNullElse(listNames(folder), List.of());
+        if (names.stream().anyMatch(name -> name.endsWith(".wal"))) {
+            throw ToolFailure.error(
+                    "%s has a log that may be an old member's; move %s and any --wal-dir aside, and repeat the command"
+                            .formatted(folder, dir.root()));
+        }
     }
 
     private static boolean tryLock(FileChannel file) throws IOException {
@@ -190,6 +198,12 @@ final class RestoreFolders implements AutoCloseable {
         createdFolders.addFirst(folder);
     }
 
+    private void syncParentsOfCreatedFolders() throws IOException {
+        for (Path folder : createdFolders) {
+            disk.syncDirectory(folder.toAbsolutePath().resolveSibling(""));
+        }
+    }
+
     /**
      * From now on, a failure leaves the marker, so that no member starts with an empty store. It
      * also leaves the complete keyspaces, so that the next attempt need not read them again.
@@ -205,10 +219,7 @@ final class RestoreFolders implements AutoCloseable {
     void commit() throws IOException {
         deleteTree(scratch());
         disk.syncDirectory(dir.snap());
-        for (Path folder : createdFolders) {
-            // Sync the parent folder.
-            disk.syncDirectory(folder.toAbsolutePath().resolveSibling(""));
-        }
+        syncParentsOfCreatedFolders();
         Files.delete(dir.unfinishedRestore());
         isCommitted = true;
         disk.syncDirectory(dir.root());

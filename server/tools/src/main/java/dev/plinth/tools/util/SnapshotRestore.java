@@ -365,7 +365,7 @@ record SnapshotRestore(UtilContext context) {
                                     Locale.ROOT,
                                     "Warning: the cluster would start at revision %d, but clients have already seen %d, and would"
                                             + " miss changes. Unless this member joins others that already run with this bump,"
-                                            + " delete the data directory, and restore all members with --bump-revision %d",
+                                            + " delete the restored directories, and restore all members with --bump-revision %d",
                                     state.revision() + bump,
                                     state.seenRevision(),
                                     Math.ceilDiv(lostRevisions, bump) * bump + bump));

@@ -163,12 +163,33 @@ class SnapshotRestoreTest {
 
         // It cannot tell its own finished log from one that an operator has put there.
         assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).isOne();
-        assertThat(errors()).contains("has a log; move it aside");
+        assertThat(errors()).contains(log + " has a log", "aside");
         assertThat(log).isDirectoryContaining("glob:**.wal");
 
         Files.move(log, folder.resolve("aside"));
         assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).as(this::errors).isZero();
         assertThat(folder.resolve("data").toFile().list()).containsExactly("member");
+    }
+
+    /** The old member need not have had the {@code --wal-dir} that the restore has. */
+    @ParameterizedTest
+    @ValueSource(strings = {"--data-dir=data", "--data-dir=data --wal-dir=log"})
+    void repeatedRestoreKeepsAMemberThatTheOperatorHasPutBack(String folders) throws IOException {
+        assertThat(restore("snapshot.db --data-dir=old")).isZero();
+        Path data = Files.createDirectory(folder.resolve("data"));
+        Files.createFile(data.resolve("restore.unfinished"));
+        Files.writeString(folder.resolve("text.db"), "not a snapshot");
+        assertThat(restore("text.db " + folders)).isOne();
+        Path member = Files.move(folder.resolve("old/member"), data.resolve("member"));
+
+        assertThat(restore("text.db " + folders)).isOne();
+
+        assertThat(member.resolve("snap/db")).isRegularFile();
+        assertThat(member.resolve("wal")).isDirectoryContaining("glob:**.wal");
+        assertThat(errors()).contains(member.resolve("wal") + " has a log");
+
+        Files.move(data, folder.resolve("aside"));
+        assertThat(restore("snapshot.db --data-dir=data")).as(this::errors).isZero();
     }
 
     /** Without the marker, a member would start with an empty store. */
