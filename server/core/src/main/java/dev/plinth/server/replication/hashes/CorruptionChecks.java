@@ -184,6 +184,14 @@ public final class CorruptionChecks {
                         own.compactRevision());
                 return;
             }
+            log.warn(
+                    "skipped revision in compaction hash check; was not able to check all peers",
+                    "number-of-peers-checked",
+                    comparable.size(),
+                    "number-of-peers",
+                    peers.othersCount(),
+                    "revision",
+                    own.revision());
         }
     }
 

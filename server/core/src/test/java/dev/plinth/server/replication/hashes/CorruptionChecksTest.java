@@ -175,6 +175,22 @@ class CorruptionChecksTest {
         assertThat(alarmed()).as(name).isEqualTo(named);
     }
 
+    @Test
+    void compactionThatAMemberCannotConfirmGetsAWarning() throws Exception {
+        cluster(GOOD, GOOD, 0);
+        checks.checkCompactions();
+        assertThat(log.text())
+                .contains("skipped revision in compaction hash check")
+                .doesNotContain("successfully checked");
+    }
+
+    @Test
+    void compactionThatAllMembersConfirmGetsNoWarning() throws Exception {
+        cluster(GOOD, GOOD, GOOD);
+        checks.checkCompactions();
+        assertThat(log.text()).contains("successfully checked").doesNotContain("skipped revision");
+    }
+
     /** The member may start if a majority has the same keys or if no member contradicts it. */
     @ParameterizedTest(name = "{0}")
     @MethodSource("clusters")
