@@ -9,9 +9,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A follower that is 64 MiB behind gets a single snapshot, no matter how much is written meanwhile,
- * and neither side holds all of it in memory. Only {@code plinth bench catch-up} looks at the
- * times.
+ * A follower that is 64 MiB behind gets a single snapshot while clients keep writing, and neither
+ * side holds all of it in memory. Only {@code plinth bench catch-up} looks at the times.
  */
 class CatchUpIT {
     private static final int BEHIND_MEBIBYTES = 64;

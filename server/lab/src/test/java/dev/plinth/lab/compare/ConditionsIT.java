@@ -172,7 +172,8 @@ class ConditionsIT {
                                 // A cold leader on a busy machine falls behind at the default rate.
                                 "--rate=20",
                                 "--rounds=1",
-                                "--seconds=1",
+                                // Long enough to write each of the 100 watched keys.
+                                "--seconds=5",
                                 "--warm-up=100"));
         assertThat(run.exitCode()).as(run.err()).isZero();
         assertThat(run.out()).contains("on the replica");
