@@ -10,7 +10,9 @@ import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.OpenFlag;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
@@ -52,7 +54,9 @@ enum DamagedPageKind {
         this.keepsWrites = keepsWrites;
     }
 
-    /** Changes the byte. Everything must be in the last checkpoint. */
+    /**
+     * Changes the byte. Everything must be in the last checkpoint, and both files on one device.
+     */
     void damage(Path file, Path scratch) throws IOException {
         if (this == FREELIST) {
             Database.open(new LinuxDisk(), file, Options.defaults()).close();
@@ -66,6 +70,19 @@ enum DamagedPageKind {
                 open.write(bytes[(int) position] ^ 1);
             }
         }
+        readFromDevice(scratch);
+    }
+
+    /**
+     * Real damage arrives with a read from the device, but ours goes straight into the page cache.
+     * Unless the device has been read, a member trusts a large value that it has just checked.
+     */
+    private static void readFromDevice(Path file) throws IOException {
+        try (DiskFile open = new LinuxDisk().open(file, 0, OpenFlag.READ)) {
+            open.fsync();
+            open.dropCache(0, Files.size(file));
+        }
+        var _ = Files.readAllBytes(file);
     }
 
     private List<Long> positions(byte[] bytes, Path copy) {
