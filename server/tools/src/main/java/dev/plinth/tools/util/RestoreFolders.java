@@ -148,7 +148,7 @@ final class RestoreFolders implements AutoCloseable {
             disk.syncDirectory(dir.root());
         } else if (!recordedLogPath.equals(logPath)) {
             throw ToolFailure.error(
-                    "the unfinished restore in %s has its log in %s; give the same --wal-dir, or delete both"
+                    "the unfinished restore in %s has its log in %s; give the same --wal-dir, or move both aside"
                             .formatted(dir.root(), SafeText.of(recordedLogPath)));
         }
         requireNoLog(dir.wal());
