@@ -77,18 +77,27 @@ public final class SegmentListing {
     }
 
     /**
-     * Whether another segment of the same history has all that this one has. That happens if a
+     * Whether a newer segment of the same history has all that this one has. That happens if a
      * deposed leader still adds changes to this segment, and the new leader stores the same changes
      * in the next one.
+     *
+     * <p>An older segment does not count, even if it is longer. The leader has checked only its own
+     * history, and the older one may need another key or lack objects.
      */
     private boolean isRedundant(Segment segment, List<Segment> others) throws IOException {
         for (Segment other : others) {
             if (history(other).name().equals(history(segment).name())
-                    && supersedes(other, segment)) {
+                    && Segment.OLDEST_FIRST.compare(other, segment) > 0
+                    && supersedes(other, segment)
+                    && (historyHasCopy(other) || !historyHasCopy(segment))) {
                 return true;
             }
         }
         return false;
+    }
+
+    private boolean historyHasCopy(Segment last) throws IOException {
+        return !history(last).latestCopies().isEmpty();
     }
 
     /**

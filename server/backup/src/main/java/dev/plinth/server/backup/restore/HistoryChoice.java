@@ -389,7 +389,11 @@ public final class HistoryChoice {
             throws IOException {
         Candidate lastStarted = null;
         for (Candidate each : candidates) {
-            lastStarted = start(each).millis() <= goal.millis() ? each : lastStarted;
+            // A deposed leader's last upload can make the earlier history the longer one.
+            if (start(each).millis() <= goal.millis()
+                    && (lastStarted == null || !goesFurther(lastStarted, each))) {
+                lastStarted = each;
+            }
         }
         if (goal.millis() == RestoreGoal.ANY
                 || lastStarted == null
@@ -403,6 +407,11 @@ public final class HistoryChoice {
             }
         }
         return lastStarted;
+    }
+
+    /** Whether {@code one} has all changes of {@code other}, and later ones. */
+    private boolean goesFurther(Candidate one, Candidate other) throws IOException {
+        return listing.supersedes(one.history().lastSegment(), other.history().lastSegment());
     }
 
     /**

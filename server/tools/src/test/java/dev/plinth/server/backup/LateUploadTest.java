@@ -1,0 +1,122 @@
+package dev.plinth.server.backup;
+
+import static dev.plinth.server.backup.BackupSite.HOUR;
+import static dev.plinth.server.backup.BackupSite.revision;
+import static dev.plinth.server.backup.BackupSite.time;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.server.backup.BackupSite.Cluster;
+import dev.plinth.server.backup.BackupSite.Member;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.RestoreGoal;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A deposed leader's last upload makes its segment longer than the segment of its successor. */
+class LateUploadTest {
+    private static final RestoreGoal REPORTED = revision(2);
+
+    private BackupSite site;
+    private Cluster cluster;
+
+    @BeforeEach
+    void open(@TempDir Path folder) throws IOException {
+        site = new BackupSite(folder);
+        cluster = site.new Cluster();
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        site.close();
+    }
+
+    /** Starts and returns a new leader. It uploads revision 2, and the old one then revision 3. */
+    private Member depose(Member old) {
+        Member successor = cluster.startLeader();
+        cluster.put("key", "reported");
+        successor.work();
+        cluster.put("key", "late");
+        old.leads = false;
+        old.work();
+        assertThat(successor.metric("revision")).isEqualTo(REPORTED.revision());
+        return successor;
+    }
+
+    /** Starts a leader that has begun to upload changes, but has not made a full copy. */
+    private Member startLeaderWithoutCopy() {
+        Member leader = cluster.start();
+        leader.leads = true;
+        assertThat(leader.backup.upload()).isTrue();
+        return leader;
+    }
+
+    @Test
+    void reportedRevisionNeedsOnlyTheKeyOfTheSuccessor() throws IOException {
+        site.useKeys("ab".repeat(32));
+        Member old = cluster.startLeader();
+        site.useKeys("cd".repeat(32));
+        Member successor = cluster.startLeader();
+        cluster.put("key", "reported");
+        // Both end an object here, so the names alone show that they have the same log.
+        successor.work();
+        old.work();
+        cluster.put("key", "late");
+        old.leads = false;
+        old.work();
+
+        assertThat(successor.metric("revision")).isEqualTo(REPORTED.revision());
+        assertThat(site.get("", REPORTED, "key")).isEqualTo("reported");
+    }
+
+    @Test
+    void onlyCopyCanBeRestoredAlthoughItsHistoryIsShorter() throws IOException {
+        depose(startLeaderWithoutCopy());
+
+        assertThat(site.get("", REPORTED, "key")).isEqualTo("reported");
+        String shorter = site.histories().getLast();
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
+                .hasMessageContainingAll("--history", shorter);
+        assertThat(site.get(shorter, RestoreGoal.NEWEST, "key")).isEqualTo("reported");
+    }
+
+    @Test
+    void onlyCopyCanBeRestoredWhileAThirdLeaderContinuesTheLongerSegment() throws IOException {
+        depose(startLeaderWithoutCopy());
+        Member third = startLeaderWithoutCopy();
+
+        assertThat(site.get("", REPORTED, "key")).isEqualTo("reported");
+
+        third.work();
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("late");
+    }
+
+    @Test
+    void newestStateIncludesTheLateUpload() throws IOException {
+        depose(cluster.startLeader());
+
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("late");
+        assertThat(site.warnings).isEmpty();
+    }
+
+    @Test
+    void laterTimeOfAnIdleKeyspaceIncludesTheLateUpload() throws IOException {
+        depose(cluster.startLeader());
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        choice.allowIdleEnd();
+
+        assertThat(choice.choose("", time(site.millis + HOUR), site::warn).last().revision())
+                .isEqualTo(3);
+    }
+
+    @Test
+    void oneHistoryRemainsOnceTheSuccessorHasCaughtUp() throws IOException {
+        depose(cluster.startLeader()).work();
+
+        assertThat(site.histories()).hasSize(1);
+    }
+}
