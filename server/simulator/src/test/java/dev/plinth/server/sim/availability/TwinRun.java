@@ -48,8 +48,9 @@ final class TwinRun {
 
     /**
      * @param at when it was sent, counted from the start of the calls
+     * @param waitsForOwnDisk whether the member's disk hung then, and the leader had applied more
      */
-    record Call(long at, int member, Kind kind, Operation operation) {
+    record Call(long at, int member, Kind kind, Operation operation, boolean waitsForOwnDisk) {
         /** How long the response took; {@link Operation#NEVER} if there was none. */
         long nanos() {
             return operation.nanos();
@@ -164,8 +165,15 @@ final class TwinRun {
                     case RENEWAL_OF_UNKNOWN_LEASE ->
                             Workload.renewal(number, UNKNOWN_LEASE, time.now());
                 };
-        calls.add(new Call(at, member.index(), kind, operation));
+        calls.add(new Call(at, member.index(), kind, operation, waitsForOwnDisk(member)));
         client.send(operation, member);
+    }
+
+    private boolean waitsForOwnDisk(SimulatedMember member) {
+        return member.isUp()
+                && member.stalls().isDiskHung()
+                && member.up().store().currentRevision()
+                        < members[0].up().store().currentRevision();
     }
 
     private void inject(Step step) {

@@ -78,6 +78,9 @@ public final class TwinSimulation {
             if (end > schedule.nanos() || schedule.silences(call.member(), from, end)) {
                 continue;
             }
+            if (isReadThatWaitsForOwnDisk(call, shortcuts, NEIGHBOUR_HEARTBEATS * heartbeat)) {
+                continue;
+            }
             compared++;
             if (call.nanos() > allowed) {
                 throw late(call, usual, schedule);
@@ -86,6 +89,19 @@ public final class TwinSimulation {
         if (compared == 0) {
             throw new Violation("twin", "the ordinary path served no call");
         }
+    }
+
+    /**
+     * On either path, a member whose disk hangs serves reads only until the leader commits an entry
+     * that the member has not stored. The two runs split a burst into different batches, so on a
+     * slow link that commit can come much sooner in one of them.
+     */
+    private static boolean isReadThatWaitsForOwnDisk(Call call, List<Call> sameRun, long nanos) {
+        return call.kind() == TwinRun.Kind.READ
+                && sameRun.stream()
+                        .filter(other -> other.member() == call.member() && other.waitsForOwnDisk())
+                        .anyMatch(other ->
+                                other.at() >= call.at() && other.at() <= call.at() + nanos);
     }
 
     private static long slowestNear(Call call, List<Call> others, long nanos) {

@@ -52,6 +52,10 @@ public final class Stalls {
         isDiskHung = isHung;
     }
 
+    public boolean isDiskHung() {
+        return isDiskHung;
+    }
+
     /**
      * Slows down the apply loop for a while.
      *
