@@ -108,8 +108,10 @@ record BackupRestore(UtilContext context) {
     private void refuseIfClusterAlreadyStarted(
             BackupSource source, RestoredCluster cluster, Path database)
             throws IOException, ToolFailure {
+        HistoryChoice choice = source.histories();
         // An empty name selects all histories.
-        List<HistoryChoice.Candidate> histories = source.histories().named(/* name= */ "");
+        List<HistoryChoice.Candidate> histories =
+                choice.withoutSuperseded(choice.named(/* name= */ ""));
         ClusterMember self;
         try (Backend backend =
                 Backend.open(

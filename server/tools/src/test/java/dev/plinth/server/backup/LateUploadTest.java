@@ -114,6 +114,28 @@ class LateUploadTest {
     }
 
     @Test
+    void refusalOfALaterTimeNamesTheLateUpload() {
+        depose(cluster.startLeader());
+
+        assertThatThrownBy(() -> site.get("", time(site.millis + HOUR), "key"))
+                .hasMessageContaining("The last moment before it is revision 3");
+    }
+
+    @Test
+    void nameOfTheHistoryStillMeansTheLongerOneAfterANewHistoryHasBegun() throws IOException {
+        cluster.startLeader();
+        String name = site.histories().getFirst();
+        depose(cluster.startLeader());
+        site.new Cluster().startLeader();
+
+        assertThat(site.get(name, RestoreGoal.NEWEST, "key")).isEqualTo("late");
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        assertThat(choice.withoutSuperseded(choice.named("")))
+                .map(each -> each.last().revision())
+                .containsExactly(3L, 1L);
+    }
+
+    @Test
     void oneHistoryRemainsOnceTheSuccessorHasCaughtUp() throws IOException {
         depose(cluster.startLeader()).work();
 

@@ -52,7 +52,7 @@ public final class SegmentListing {
         return new BackupHistory(this, archive, last);
     }
 
-    /** The histories that are not just the beginning of another one, oldest first. */
+    /** The histories that are not just the beginning of a newer one, oldest first. */
     public List<BackupHistory> histories() throws IOException {
         // A segment ends a history, unless another segment continues it from its very end.
         List<Segment> lastSegments = new ArrayList<>(segments());
@@ -81,8 +81,9 @@ public final class SegmentListing {
      * deposed leader still adds changes to this segment, and the new leader stores the same changes
      * in the next one.
      *
-     * <p>An older segment does not count, even if it is longer. The leader has checked only its own
-     * history, and the older one may need another key or lack objects.
+     * <p>An older segment does not count, even if it is longer. It may need another key or lack
+     * objects, because the new leader verifies only its own history. Nor does a history without a
+     * full copy replace a history that has one.
      */
     private boolean isRedundant(Segment segment, List<Segment> others) throws IOException {
         for (Segment other : others) {

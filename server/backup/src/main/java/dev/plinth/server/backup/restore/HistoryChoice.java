@@ -259,7 +259,24 @@ public final class HistoryChoice {
                 current.add(each);
             }
         }
-        return current.isEmpty() ? candidates : current;
+        return current.isEmpty() ? withoutSuperseded(candidates) : current;
+    }
+
+    /** Leaves out each history whose last entry is also in another one that has a full copy. */
+    public List<Candidate> withoutSuperseded(List<Candidate> candidates) throws IOException {
+        List<Candidate> remaining = new ArrayList<>(candidates);
+        for (Candidate each : candidates) {
+            for (Candidate other : candidates) {
+                if (other.first() != null && supersedes(other, each)) {
+                    remaining.remove(each);
+                }
+            }
+        }
+        return remaining;
+    }
+
+    private boolean supersedes(Candidate one, Candidate other) throws IOException {
+        return listing.supersedes(one.history().lastSegment(), other.history().lastSegment());
     }
 
     /**
@@ -287,8 +304,7 @@ public final class HistoryChoice {
                 return true;
             }
             boolean isUnlabelled = other.cluster().isEmpty() || candidate.cluster().isEmpty();
-            if ((isUnlabelled && continuesLog(other, candidate))
-                    || listing.supersedes(other.history().lastSegment(), last)) {
+            if ((isUnlabelled && continuesLog(other, candidate)) || supersedes(other, candidate)) {
                 return true;
             }
         }
@@ -391,7 +407,7 @@ public final class HistoryChoice {
         for (Candidate each : candidates) {
             // A deposed leader's last upload can make the earlier history the longer one.
             if (start(each).millis() <= goal.millis()
-                    && (lastStarted == null || !goesFurther(lastStarted, each))) {
+                    && (lastStarted == null || !supersedes(lastStarted, each))) {
                 lastStarted = each;
             }
         }
@@ -407,11 +423,6 @@ public final class HistoryChoice {
             }
         }
         return lastStarted;
-    }
-
-    /** Whether {@code one} has all changes of {@code other}, and later ones. */
-    private boolean goesFurther(Candidate one, Candidate other) throws IOException {
-        return listing.supersedes(one.history().lastSegment(), other.history().lastSegment());
     }
 
     /**
@@ -437,15 +448,13 @@ public final class HistoryChoice {
     /** Whether two histories that both cover the goal have the same state there. */
     private boolean haveSameStateAt(Candidate one, Candidate other, RestoreGoal goal)
             throws IOException {
-        Segment oneLast = one.history().lastSegment();
-        Segment otherLast = other.history().lastSegment();
         boolean meetAtGoal =
                 one.last().revision() == goal.revision()
                         && Objects.requireNonNull(other.first()).revision() == goal.revision();
         return meetAtGoal
                 || segmentAt(one, goal).equals(segmentAt(other, goal))
-                || listing.supersedes(oneLast, otherLast)
-                || listing.supersedes(otherLast, oneLast);
+                || supersedes(one, other)
+                || supersedes(other, one);
     }
 
     /** Returns the name of the segment in which a history reaches the goal. */
@@ -459,9 +468,11 @@ public final class HistoryChoice {
         return candidate.history().lastSegment().name();
     }
 
-    private static IOException notCoveredError(List<Candidate> candidates, RestoreGoal goal) {
+    private IOException notCoveredError(List<Candidate> candidates, RestoreGoal goal)
+            throws IOException {
         List<Candidate> before =
-                candidates.stream().filter(each -> each.beginsBefore(goal)).toList();
+                withoutSuperseded(
+                        candidates.stream().filter(each -> each.beginsBefore(goal)).toList());
         String last =
                 goal.millis() == RestoreGoal.ANY || before.isEmpty()
                         ? ""
