@@ -52,7 +52,11 @@ record TwinSchedule(List<Step> steps, long nanos) {
      * @param link how the fault slows down links
      * @param puts the size of its burst
      */
-    record Step(long at, Fault fault, int follower, SlowLink link, int puts) {}
+    record Step(long at, Fault fault, int follower, SlowLink link, int puts) {
+        boolean sendsBurstTo(int member) {
+            return fault == Fault.BURST_FOR_ALL || (fault == Fault.BURST && follower == member);
+        }
+    }
 
     static TwinSchedule draw(SimulationOptions options) {
         RandomGenerator random = SimulationOptions.generator(options.seed(), 14);
@@ -88,12 +92,24 @@ record TwinSchedule(List<Step> steps, long nanos) {
         return new TwinSchedule(List.copyOf(steps), at + 2 * options.electionNanos());
     }
 
-    /** Whether a member is down, paused or cut off from the leader at any time in an interval. */
+    /**
+     * Whether a member is down, paused or cut off from the leader at any time in an interval.
+     *
+     * <p>If it returns while its link carries a burst, it counts as silent until the burst ends.
+     * Whether it has missed a batch is a matter of chance, and a batch that is sent again waits
+     * behind the rest of the burst.
+     */
     boolean silences(int member, long from, long to) {
         boolean isSilent = false;
+        long burstEnd = 0;
         for (Step step : steps) {
+            if (step.sendsBurstTo(member)) {
+                burstEnd =
+                        step.at() + step.link().transferNanos((long) step.puts() * BURST_PUT_BYTES);
+            }
             if (step.follower() == member && step.at() <= to) {
-                boolean isRepaired = step.fault() == Fault.REPAIRED && step.at() < from;
+                boolean isRepaired =
+                        step.fault() == Fault.REPAIRED && Math.max(step.at(), burstEnd) < from;
                 isSilent = step.fault().silences() || (isSilent && !isRepaired);
             }
         }
