@@ -43,7 +43,7 @@ class LateUploadTest {
         cluster.put("key", "late");
         old.leads = false;
         old.work();
-        assertThat(successor.metric("revision")).isEqualTo(REPORTED.revision());
+        assertThat(successor.metric("revision")).isEqualTo(2);
         return successor;
     }
 
@@ -69,7 +69,7 @@ class LateUploadTest {
         old.leads = false;
         old.work();
 
-        assertThat(successor.metric("revision")).isEqualTo(REPORTED.revision());
+        assertThat(successor.metric("revision")).isEqualTo(2);
         assertThat(site.get("", REPORTED, "key")).isEqualTo("reported");
     }
 
