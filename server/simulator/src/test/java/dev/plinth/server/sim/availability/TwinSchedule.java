@@ -65,6 +65,7 @@ record TwinSchedule(List<Step> steps, long nanos) {
         int silentMax = options.members() / 2;
         int silent = 0;
         boolean hasBurst = false;
+        long longestDelay = 0;
         List<Step> steps = new ArrayList<>();
         long at = NOTICE_HEARTBEATS * heartbeat;
         for (int count = 2 + random.nextInt(3); steps.size() < count; ) {
@@ -86,7 +87,9 @@ record TwinSchedule(List<Step> steps, long nanos) {
             hasBurst |= step.puts() > 0;
             steps.add(step);
             at += NOTICE_HEARTBEATS * heartbeat + random.nextLong(5 * heartbeat);
-            at += step.link().delayNanos() + step.link().lagNanos();
+            // A link that an earlier fault has delayed may be the one that the majority needs now.
+            longestDelay = Math.max(longestDelay, step.link().delayNanos());
+            at += longestDelay + step.link().lagNanos();
             at += step.link().transferNanos(EARLY_BYTES);
         }
         return new TwinSchedule(List.copyOf(steps), at + 2 * options.electionNanos());

@@ -78,7 +78,7 @@ public final class TwinSimulation {
             if (end > schedule.nanos() || schedule.silences(call.member(), from, end)) {
                 continue;
             }
-            if (isReadThatWaitsForOwnDisk(call, shortcuts, NEIGHBOUR_HEARTBEATS * heartbeat)) {
+            if (waitsForOwnDisk(call, shortcuts, allowed)) {
                 continue;
             }
             compared++;
@@ -92,12 +92,12 @@ public final class TwinSimulation {
     }
 
     /**
-     * On either path, a member whose disk hangs serves reads only until the leader commits an entry
-     * that the member has not stored. The two runs split a burst into different batches, so on a
-     * slow link that commit can come much sooner in one of them.
+     * On either path, a member whose disk hangs serves reads and writes only until the leader
+     * commits an entry that the member has not stored. The two runs split a burst into different
+     * batches, so on a slow link that commit can come much sooner in one of them.
      */
-    private static boolean isReadThatWaitsForOwnDisk(Call call, List<Call> sameRun, long nanos) {
-        return call.kind() == TwinRun.Kind.READ
+    private static boolean waitsForOwnDisk(Call call, List<Call> sameRun, long nanos) {
+        return (call.kind() == TwinRun.Kind.READ || call.kind() == TwinRun.Kind.WRITE)
                 && sameRun.stream()
                         .filter(other -> other.member() == call.member() && other.waitsForOwnDisk())
                         .anyMatch(other ->
