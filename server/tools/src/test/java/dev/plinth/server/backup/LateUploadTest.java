@@ -114,6 +114,22 @@ class LateUploadTest {
     }
 
     @Test
+    void laterTimeOfAnIdleKeyspaceNeedsAChoiceIfTheLateUploadIsUnreadable() throws IOException {
+        site.useKeys("ab".repeat(32));
+        Member old = cluster.startLeader();
+        site.useKeys("cd".repeat(32));
+        depose(old);
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        choice.allowIdleEnd();
+        RestoreGoal later = time(site.millis + HOUR);
+
+        assertThatThrownBy(() -> choice.choose("", later, site::warn))
+                .hasMessageContaining("choose one with --history");
+        assertThat(choice.choose(site.histories().getLast(), later, site::warn).last().revision())
+                .isEqualTo(2);
+    }
+
+    @Test
     void refusalOfALaterTimeNamesTheLateUpload() {
         depose(cluster.startLeader());
 

@@ -422,6 +422,13 @@ public final class HistoryChoice {
                 return null;
             }
         }
+        for (Candidate other : currentHistories(candidates)) {
+            // The longer history may have later changes of the same log in an unreadable object.
+            if (other.history().name().equals(lastStarted.history().name())
+                    && other.last().index() > lastStarted.last().index()) {
+                throw ambiguityError(goal, List.of(other, lastStarted));
+            }
+        }
         return lastStarted;
     }
 
