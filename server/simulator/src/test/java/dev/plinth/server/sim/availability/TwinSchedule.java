@@ -53,6 +53,11 @@ record TwinSchedule(List<Step> steps, long nanos) {
      * @param puts the size of its burst
      */
     record Step(long at, Fault fault, int follower, SlowLink link, int puts) {
+        /** When a slow link has carried the burst; {@link #at} for a step without one. */
+        long burstEnd() {
+            return at + link.transferNanos((long) puts * BURST_PUT_BYTES);
+        }
+
         boolean sendsBurstTo(int member) {
             return fault == Fault.BURST_FOR_ALL || (fault == Fault.BURST && follower == member);
         }
@@ -107,8 +112,7 @@ record TwinSchedule(List<Step> steps, long nanos) {
         long burstEnd = 0;
         for (Step step : steps) {
             if (step.sendsBurstTo(member)) {
-                burstEnd =
-                        step.at() + step.link().transferNanos((long) step.puts() * BURST_PUT_BYTES);
+                burstEnd = step.burstEnd();
             }
             if (step.follower() == member && step.at() <= to) {
                 boolean isRepaired =
@@ -117,6 +121,10 @@ record TwinSchedule(List<Step> steps, long nanos) {
             }
         }
         return isSilent;
+    }
+
+    boolean hasBurstAt(long time) {
+        return steps.stream().anyMatch(step -> step.at() <= time && time < step.burstEnd());
     }
 
     private static Step step(

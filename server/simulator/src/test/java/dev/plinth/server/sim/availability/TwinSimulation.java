@@ -78,7 +78,7 @@ public final class TwinSimulation {
             if (end > schedule.nanos() || schedule.silences(call.member(), from, end)) {
                 continue;
             }
-            if (waitsForOwnDisk(call, shortcuts, allowed)) {
+            if (schedule.hasBurstAt(call.at()) && waitsForOwnDisk(call, shortcuts, allowed)) {
                 continue;
             }
             compared++;
