@@ -1,14 +1,18 @@
 package dev.plinth.server.backup;
 
 import static dev.plinth.server.backup.BackupSite.HOUR;
+import static dev.plinth.server.backup.BackupSite.bytes;
 import static dev.plinth.server.backup.BackupSite.revision;
 import static dev.plinth.server.backup.BackupSite.time;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
+import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.KeyCollector;
 import dev.plinth.server.backup.restore.RestoreGoal;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -20,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A deposed leader's last upload makes its segment longer than the segment of its successor. */
 class LateUploadTest {
     private static final RestoreGoal REPORTED = revision(2);
+    private static final long KEYSPACE_ID = 0x10000000aL;
 
     private BackupSite site;
     private Cluster cluster;
@@ -127,6 +132,54 @@ class LateUploadTest {
                 .hasMessageContaining("choose one with --history");
         assertThat(choice.choose(site.histories().getLast(), later, site::warn).last().revision())
                 .isEqualTo(2);
+    }
+
+    @Test
+    void unreadableLateUploadStillNeedsAChoiceAfterTheKeyspaceWasRestored() throws IOException {
+        cluster.id = Long.toHexString(KEYSPACE_ID);
+        site.useKeys("ab".repeat(32));
+        Member old = cluster.startLeader();
+        site.useKeys("cd".repeat(32));
+        depose(old);
+        RestoreGoal later = time(site.millis + HOUR);
+        site.millis += 2 * HOUR;
+        Cluster restored = site.new Cluster();
+        restored.id = Long.toHexString(Lineage.next(KEYSPACE_ID, "content"));
+        restored.startLeader();
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        choice.restrictToKeyspace(restored.id);
+        choice.allowIdleEnd();
+
+        assertThatThrownBy(() -> choice.choose("", later, site::warn))
+                .hasMessageContaining("choose one with --history");
+    }
+
+    @Test
+    void warningNamesTheLateUploadIfItMayHaveMoreOfTheRevision() throws IOException {
+        Member old = cluster.startLeader();
+        Member successor = cluster.startLeader();
+        cluster.put("key", "reported");
+        successor.work();
+        // Like a lease's grant or a change of a user, this entry does not raise the revision.
+        cluster.commit(_ -> {});
+        old.leads = false;
+        old.work();
+        String longer = site.histories().getFirst();
+
+        long reached = site.replay("", REPORTED, new KeyCollector(bytes("key"), false)).index();
+
+        assertThat(site.warnings).singleElement(STRING).contains("--history " + longer);
+        assertThat(site.replay(longer, REPORTED, new KeyCollector(bytes("key"), false)).index())
+                .isEqualTo(reached + 1);
+        assertThat(site.warnings).hasSize(1);
+    }
+
+    @Test
+    void earlierRevisionNeedsNoWarning() throws IOException {
+        depose(cluster.startLeader());
+
+        assertThat(site.get("", revision(1), "key")).isEmpty();
+        assertThat(site.warnings).isEmpty();
     }
 
     @Test

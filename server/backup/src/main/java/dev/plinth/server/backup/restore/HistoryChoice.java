@@ -394,7 +394,26 @@ public final class HistoryChoice {
         if (chosenAndRivals.size() > 1) {
             throw ambiguityError(goal, chosenAndRivals);
         }
+        warnOfLongerHistory(chosen, covering, goal, warnings);
         return chosen;
+    }
+
+    /**
+     * Warns if the chosen history ends at the goal, while a deposed leader's last upload continues
+     * the same log. The longer history is not chosen, because it may need another key.
+     */
+    private void warnOfLongerHistory(
+            Candidate chosen, List<Candidate> covering, RestoreGoal goal, Consumer<String> warnings)
+            throws IOException {
+        for (Candidate other : covering) {
+            if (goal.includes(chosen.last()) && supersedes(other, chosen)) {
+                warnings.accept(
+                        "a longer history may have later changes at "
+                                + goal
+                                + ", for example of leases or users. To take it, use --history "
+                                + other.name());
+            }
+        }
     }
 
     /**
@@ -422,10 +441,12 @@ public final class HistoryChoice {
                 return null;
             }
         }
-        for (Candidate other : currentHistories(candidates)) {
+        for (Candidate other : candidates) {
             // The longer history may have later changes of the same log in an unreadable object.
             if (other.history().name().equals(lastStarted.history().name())
-                    && other.last().index() > lastStarted.last().index()) {
+                    && other.last().index() > lastStarted.last().index()
+                    && !listing.isSuccessor(
+                            lastStarted.history().lastSegment(), other.history().lastSegment())) {
                 throw ambiguityError(goal, List.of(other, lastStarted));
             }
         }
