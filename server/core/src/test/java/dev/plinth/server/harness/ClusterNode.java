@@ -16,6 +16,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
+import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -241,17 +242,26 @@ public final class ClusterNode implements AutoCloseable {
                 var _ = keys().withWaitForReady().put(request);
                 return;
             } catch (StatusRuntimeException e) {
-                Status.Code code = e.getStatus().getCode();
                 if (attempt == PUTS_MAX) {
                     throw e;
                 }
                 if (EtcdError.of(e.getStatus().getDescription()) == EtcdError.NOT_CAPABLE) {
                     process().awaitLine("enabled capabilities for version");
-                } else if (code != Status.Code.UNAVAILABLE) {
+                } else if (!isTemporary(e.getStatus())) {
                     throw e;
                 }
             }
         }
+    }
+
+    /**
+     * Whether a call may succeed if it is repeated. grpc-java reports {@code UNKNOWN} if it writes
+     * a call to a connection that has just broken, for example because the member was killed.
+     */
+    public static boolean isTemporary(Status status) {
+        return status.getCode() == Status.Code.UNAVAILABLE
+                || (status.getCode() == Status.Code.UNKNOWN
+                        && status.getCause() instanceof ClosedChannelException);
     }
 
     public StatusResponse status() {
@@ -294,7 +304,7 @@ public final class ClusterNode implements AutoCloseable {
             try {
                 return keys().withWaitForReady().range(anyKey).getHeader().getRevision();
             } catch (StatusRuntimeException e) {
-                if (attempt == READS_MAX || e.getStatus().getCode() != Status.Code.UNAVAILABLE) {
+                if (attempt == READS_MAX || !isTemporary(e.getStatus())) {
                     throw e;
                 }
             }
