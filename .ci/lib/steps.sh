@@ -35,7 +35,7 @@ forget_step() {
 }
 
 print_steps() {
-  local step result seconds version passed=0 row='%-14s  %-10s  %13s  %s\n'
+  local step result seconds version passed=0 row='%-16s  %-10s  %13s  %s\n'
   # shellcheck disable=SC2059  # all rows have this format
   printf "$row" step result duration commit
   # shellcheck disable=SC2154  # the script defines all_steps
