@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
  * lists what a release added. To record a new release:
  *
  * <pre>
- * mvn test -pl server/testing -am -Dtest=ReleasedApiTest -Dplinth.release=0.5.0
+ * mvn test -pl server/testing -am -Dtest=ReleasedApiTest -Dplinth.release=0.6.0
  * </pre>
  *
  * <p>This needs Maven's classes: its step {@code OldMethods} adds five of the signatures.
@@ -32,7 +32,7 @@ class ReleasedApiTest {
     void everyReleasedSignatureStillExists() throws Exception {
         Api current = Api.current();
         List<Api> releases = releases();
-        assertThat(releases).hasSizeGreaterThanOrEqualTo(4);
+        assertThat(releases).hasSizeGreaterThanOrEqualTo(5);
         assertThat(releases.stream().flatMap(release -> current.breaks(release).stream()))
                 .as("changes that break programs; deprecate instead")
                 .isEmpty();
