@@ -18,6 +18,7 @@ import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.ClusterRow;
 import dev.plinth.server.state.apply.ClusterState;
 import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.apply.Waiters;
@@ -131,7 +132,7 @@ public final class LogReplay {
         // Only very old members logged a password instead of its hash. Such a password is hashed
         // here, with etcd's bcrypt cost.
         Passwords passwords = new Passwords(/* cost= */ 10, new SecureRandom(), Runnable::run);
-        NoListeners noListeners = new NoListeners();
+        NoListeners noListeners = new NoListeners(backend);
         Log quiet = log.scoped("step", "apply the log", /* demotesLevel= */ _ -> true);
         return new Applier(
                 new Applier.State(
@@ -151,10 +152,15 @@ public final class LogReplay {
     }
 
     /**
-     * Ignores results and changes of the cluster's state. No client waits for these entries, and
-     * the copy will belong to another cluster.
+     * Ignores results, and changes of the cluster's members and version. No client waits for these
+     * entries, and the copy will belong to another cluster. Rows can affect later entries.
      */
-    private record NoListeners() implements Waiters, ClusterState {
+    private record NoListeners(Backend backend) implements Waiters, ClusterState {
+        @Override
+        public void setRow(ClusterRow row) {
+            row.writeTo(backend);
+        }
+
         @Override
         public boolean isWaiting(long requestId) {
             return false;

@@ -20,6 +20,7 @@ import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.InitialLogFiles;
@@ -314,6 +315,7 @@ record SnapshotRestore(UtilContext context) {
             replaceMembersAndBump(transaction, members, owner.clusterId(), appliedIndex, bump);
             // A pause of the autopilot was meant for the old cluster, so remove it.
             RestoredDatabase.endAutopilotPause(transaction);
+            HistoryId.endForRestore(transaction);
             if (hasKeyspaces) {
                 StoredCatalog.restore(
                         transaction.root(),

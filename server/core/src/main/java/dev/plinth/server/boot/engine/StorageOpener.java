@@ -197,7 +197,7 @@ public final class StorageOpener {
         if (isRestart && config.cluster().forceNewCluster()) {
             openedLog =
                     new ForceNewCluster(WalFiles.wireForm(startVersion), log)
-                            .apply(openedLog, backend.consistentIndex(), membership.view());
+                            .apply(openedLog, backend, membership.view());
         }
         long beginNanos = clock.monotonicNanos();
         Lessor lessor =

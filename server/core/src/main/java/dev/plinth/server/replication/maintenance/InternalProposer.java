@@ -7,6 +7,7 @@ import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.ClusterRow;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.ApplyResult;
@@ -59,6 +60,36 @@ public final class InternalProposer {
                         done.complete(null);
                     } else {
                         done.completeExceptionally(refusal);
+                    }
+                });
+        return done;
+    }
+
+    /**
+     * Proposes to overwrite a row. The stage completes when this member has applied the entry, or
+     * fails with a {@link RefusedException}.
+     *
+     * @param requiredLeaderTerm the term in which this member must still be the leader; 0 if any
+     *     member may propose the row
+     */
+    public CompletionStage<Void> proposeRow(ClusterRow row, long requiredLeaderTerm) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        long id = member.nextRequestId();
+        member.propose(
+                new EntryProposal(id, row.entry(id)) {
+                    @Override
+                    public long requiredLeaderTerm() {
+                        return requiredLeaderTerm;
+                    }
+
+                    @Override
+                    public void applied(ApplyResult result) {
+                        done.complete(null);
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        done.completeExceptionally(reason);
                     }
                 });
         return done;

@@ -490,6 +490,10 @@ public final class Applier {
         if (change != null) {
             extensionApplier.apply(change);
         }
+        ClusterRow row = entry.clusterRow();
+        if (row != null) {
+            cluster.setRow(row);
+        }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();
         switch (request.getAction()) {

@@ -22,4 +22,7 @@ public interface ClusterState {
 
     /** Starts a downgrade ({@code enabled}) or ends it. */
     void setDowngrade(boolean enabled, String targetVersion, boolean persist);
+
+    /** Stores a row that only Plinth reads. */
+    void setRow(ClusterRow row);
 }

@@ -45,6 +45,7 @@ final class EntryReader {
     private int bodyOffset;
     private int bodyLength;
     private @Nullable ByteString extensionChange;
+    private @Nullable ClusterRow clusterRow;
 
     /**
      * Reads an entry.
@@ -58,6 +59,7 @@ final class EntryReader {
         authRevision = 0;
         requestField = 0;
         extensionChange = null;
+        clusterRow = null;
         long legacyId = 0;
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
         try {
@@ -73,6 +75,8 @@ final class EntryReader {
                     in.popLimit(limit);
                 } else if (number == ExtensionChange.FIELD && delimited) {
                     extensionChange = in.readBytes();
+                } else if (number == ClusterRow.FIELD && delimited) {
+                    clusterRow = ClusterRow.parse(in.readBytes());
                 } else if (delimited) {
                     requestField = number;
                     bodyLength = in.readRawVarint32();
@@ -160,6 +164,11 @@ final class EntryReader {
     /** The content for an {@link ExtensionChange}; null if the entry has none. */
     @Nullable ByteString extensionChange() {
         return extensionChange;
+    }
+
+    /** The row that the entry writes; null if it writes none. */
+    @Nullable ClusterRow clusterRow() {
+        return clusterRow;
     }
 
     /** The array that contains the entry. */

@@ -2,8 +2,11 @@ package dev.plinth.server.state.apply;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
+import com.google.protobuf.UnknownFieldSet;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.state.auth.Caller;
@@ -128,5 +131,24 @@ public final class EntryWriter {
             throw new UncheckedIOException(e);
         }
         return entry;
+    }
+
+    /**
+     * Builds an entry that asks for the list of alarms, and has an extra field. Programs that do
+     * not know the field apply the entry without an effect.
+     */
+    static byte[] encodeExtraField(int number, ByteString content, long requestId) {
+        UnknownFieldSet.Field field =
+                UnknownFieldSet.Field.newBuilder().addLengthDelimited(content).build();
+        ByteString extraField =
+                UnknownFieldSet.newBuilder().addField(number, field).build().toByteString();
+        byte[] request =
+                encode(
+                        InternalRaftRequest.ALARM_FIELD_NUMBER,
+                        AlarmRequest.getDefaultInstance(),
+                        RequestHeader.newBuilder().setID(requestId).build());
+        // The extra field comes first, because earlier releases treat the last field that they find
+        // as the request.
+        return extraField.concat(ByteString.copyFrom(request)).toByteArray();
     }
 }

@@ -1,10 +1,6 @@
 package dev.plinth.server.state.apply;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.UnknownFieldSet;
-import dev.plinth.api.etcdserverpb.AlarmRequest;
-import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
@@ -28,17 +24,6 @@ public interface ExtensionChange {
 
     /** Builds the log entry that carries such a change. */
     static byte[] entry(long requestId, ByteString content) {
-        UnknownFieldSet.Field field =
-                UnknownFieldSet.Field.newBuilder().addLengthDelimited(content).build();
-        ByteString extraField =
-                UnknownFieldSet.newBuilder().addField(FIELD, field).build().toByteString();
-        byte[] request =
-                EntryWriter.encode(
-                        InternalRaftRequest.ALARM_FIELD_NUMBER,
-                        AlarmRequest.getDefaultInstance(),
-                        RequestHeader.newBuilder().setID(requestId).build());
-        // The extra field comes first, because earlier releases treat the last field that they find
-        // as the request.
-        return extraField.concat(ByteString.copyFrom(request)).toByteArray();
+        return EntryWriter.encodeExtraField(FIELD, content, requestId);
     }
 }

@@ -7,6 +7,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.apply.ClusterRow;
 import dev.plinth.server.state.apply.ClusterState;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.text.JsonStrings;
@@ -326,6 +327,11 @@ public final class Membership implements ClusterState {
         } else {
             view = view.withMember(member);
         }
+    }
+
+    @Override
+    public void setRow(ClusterRow row) {
+        row.writeTo(backend);
     }
 
     @Override

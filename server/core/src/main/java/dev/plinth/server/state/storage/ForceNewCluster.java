@@ -1,5 +1,6 @@
 package dev.plinth.server.state.storage;
 
+import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ConfChangeType;
@@ -10,8 +11,10 @@ import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.apply.ClusterRow;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
 import java.io.IOException;
@@ -46,12 +49,12 @@ public final class ForceNewCluster {
     /**
      * Durably appends the entries that leave this member as the only one.
      *
-     * @param appliedIndex index of the last entry in the database
      * @param members the members in the database
      * @return the changed log
      */
-    public OpenedLog apply(OpenedLog opened, long appliedIndex, ClusterView members)
+    public OpenedLog apply(OpenedLog opened, Backend database, ClusterView members)
             throws StartException {
+        long appliedIndex = database.consistentIndex();
         List<Entry> kept = new ArrayList<>(opened.entries());
         long commit =
                 Math.max(
@@ -60,7 +63,21 @@ public final class ForceNewCluster {
         try {
             SortedMap<Long, Boolean> others = learnerFlagsById(kept, appliedIndex, members);
             Boolean isLearner = others.remove(opened.metadata().memberId());
-            List<Entry> added = confChangeEntries(opened, commit, isLearner, others.keySet());
+            List<Entry> added = new ArrayList<>();
+            HistoryId history = others.isEmpty() ? null : HistoryId.after(database, kept);
+            if (history != null) {
+                // The removed members may go on with the old history. This entry comes first, so
+                // that no crash can leave the removals without it.
+                ClusterRow row = history.child(HistoryId.Beginning.FORCED).row();
+                added.add(
+                        Entry.of(
+                                opened.state().term(),
+                                commit + 1,
+                                EntryType.NORMAL,
+                                Bytes.wrap(row.entry(/* requestId= */ 1))));
+            }
+            added.addAll(
+                    confChangeEntries(opened, commit + added.size(), isLearner, others.keySet()));
             opened.log().append(added);
             long last = added.isEmpty() ? commit : added.getLast().index();
             HardState state = new HardState(opened.state().term(), opened.state().vote(), last);

@@ -105,6 +105,11 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
     }
 
     @Override
+    public void setRow(ClusterRow row) {
+        clusterChanges.add("row " + row.name() + " " + row.value());
+    }
+
+    @Override
     public void close() {
         store.close();
         backend.close();
