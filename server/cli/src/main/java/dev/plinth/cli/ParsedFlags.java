@@ -149,7 +149,8 @@ public final class ParsedFlags {
         return command;
     }
 
-    boolean isHelpAsked() {
+    /** Whether the command line has {@code --help} or {@code -h}. */
+    public boolean isHelpAsked() {
         return isHelpAsked;
     }
 

@@ -36,8 +36,11 @@ record BackupRestore(UtilContext context) {
                         keyspaces. Without --to-revision or --to-time, it takes the newest state. Give all members
                         the same flags, apart from their own names and URLs, before you start any of them.
 
-                        After an interruption, repeat the command; it keeps the keyspaces that are complete. If the
-                        backup lacks a keyspace, the command names it, restores the rest, and exits with 1.\
+                        The cluster ID follows from the restored state, and must be the same for all members.
+
+                        After a failure, no member starts on the directory. Repeat the command; it keeps the keyspaces
+                        that are complete. If the backup lacks a keyspace, the command names it, restores the rest,
+                        and exits with 1.\
                         """)
                 .arguments(ArgumentCount.exactly(0))
                 .flags(SnapshotRestore.FLAGS.toArray(Flag[]::new))
@@ -93,7 +96,8 @@ record BackupRestore(UtilContext context) {
                         BackupKeyspaces.describe(reached),
                         reached.revision(),
                         source.histories().highestRevision()),
-                source.keyspaces(context.disk(), reached));
+                source.keyspaces(context.disk(), reached),
+                /* keepsEtcdId= */ false);
     }
 
     /**
@@ -117,7 +121,13 @@ record BackupRestore(UtilContext context) {
                 Backend.open(
                         Database.open(context.disk(), database, StoppedReplicas.DATABASE_OPTIONS),
                         BackendOptions.DEFAULT)) {
-            self = Membership.read(backend).members().get(cluster.memberId());
+            // The ID would not find the member if the others were restored with another token.
+            List<String> urls = cluster.self().peerUrls();
+            self =
+                    Membership.read(backend).list().stream()
+                            .filter(each -> each.peerUrls().equals(urls))
+                            .findAny()
+                            .orElse(null);
         }
         if (histories.size() > 1 && self != null && self.clientUrls().isEmpty()) {
             throw ToolFailure.error(

@@ -76,7 +76,7 @@ final class KeyspaceRestore {
      * The result of restoring all keyspaces.
      *
      * @param newClusterIdsByOld the new cluster IDs of the restored keyspaces, by their old ones
-     * @param clusterId the new cluster ID of the main store
+     * @param clusterId a cluster ID for the main store that follows from all restored states
      * @param missing the names of the keyspaces that could not be restored
      * @param furthestBehindClients the state of the store that has lost the most revisions,
      *     compared with the highest revision that its clients have seen
@@ -158,12 +158,9 @@ final class KeyspaceRestore {
                 missing.add(outcome.keyspace().name());
             }
         }
-        long idWithoutKeyspaces = plan.cluster().clusterId();
         return new Result(
                 newClusterIdsByOld,
-                newClusterIdsByOld.isEmpty()
-                        ? idWithoutKeyspaces
-                        : Lineage.next(idWithoutKeyspaces, plan.text() + newClusterIdsByOld),
+                Lineage.next(plan.cluster().clusterId(), plan.text() + newClusterIdsByOld),
                 missing.stream().sorted().toList(),
                 furthestBehindClients);
     }

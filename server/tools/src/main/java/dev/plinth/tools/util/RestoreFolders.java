@@ -4,7 +4,9 @@ import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.text.FileErrors;
+import dev.plinth.walio.LogState;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.channels.Channels;
@@ -12,35 +14,36 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates the folders that a restore writes to, and removes them if the restore fails. A marker
- * file in the data directory keeps a member from starting until the restore has ended. It also lets
- * the next attempt continue after an interruption.
+ * Creates the folders that a restore writes to. A marker file in the data directory keeps a member
+ * from starting until a restore has succeeded. It is empty while the directory has nothing of a
+ * restore. Otherwise it names the log's folder, and the next attempt may reuse or delete what it
+ * finds.
  *
- * <p>Unless {@link #commit} was called, closing removes everything that the restore has made. But
- * after {@link #keepMarkerOnFailure}, or if an earlier attempt has left the marker, closing removes
- * only the main store.
+ * <p>Unless {@link #commit} was called, closing removes the main store. The marker stays, and so do
+ * complete keyspaces, so that the next attempt need not read them again.
  */
 final class RestoreFolders implements AutoCloseable {
     /** Every ext4 volume has this folder. */
     private static final String LOST_AND_FOUND = "lost+found";
 
+    private static final String DEFAULT_LOG = "member/wal";
+    private static final String KEYSPACES = "keyspaces";
+
     private final Disk disk;
     private final DataDir dir;
-    private final boolean isResumed;
 
     /**
      * The folders that this restore has created, the innermost first. Other restores may use the
@@ -48,7 +51,7 @@ final class RestoreFolders implements AutoCloseable {
      */
     private final List<Path> createdFolders = new ArrayList<>();
 
-    /** The marker file. It contains the path of the log, and is locked while a restore runs. */
+    /** The marker file, which is locked while a restore runs. */
     private @Nullable FileChannel marker;
 
     /**
@@ -57,31 +60,43 @@ final class RestoreFolders implements AutoCloseable {
      */
     private boolean isOwner;
 
-    private boolean keepsMarker;
     private boolean isCommitted;
 
-    /**
-     * Checks the data directory and the log's folder. Fails unless both are unused, or belong to an
-     * unfinished restore.
-     */
-    RestoreFolders(Disk disk, DataDir dir) throws ToolFailure {
+    RestoreFolders(Disk disk, DataDir dir) {
         this.disk = disk;
         this.dir = dir;
-        this.isResumed = Files.exists(dir.unfinishedRestore());
-        if (!isResumed) {
-            List<String> dataDirEntries =
-                    Files.exists(dir.root()) ? listNames(dir.root()) : List.of();
-            if (dataDirEntries == null || !List.of(LOST_AND_FOUND).containsAll(dataDirEntries)) {
-                throw ToolFailure.error(
-                        "data-dir \"" + dir.root() + "\" not empty or could not be read");
-            }
-            requireUnusedWalDir();
+    }
+
+    /** Creates the data directory and an empty marker durably, unless there is a marker. */
+    static void mark(Disk disk, DataDir dir) throws IOException {
+        RestoreFolders folders = new RestoreFolders(disk, dir);
+        folders.createWithParents(dir.root().toAbsolutePath());
+        try {
+            Files.createFile(dir.unfinishedRestore());
+        } catch (FileAlreadyExistsException _) {
+            // An earlier attempt has left it, but may not have synced it.
+        }
+        disk.syncDirectory(dir.root());
+        folders.syncParentsOfCreatedFolders();
+    }
+
+    /** Fails unless the data directory has nothing but a marker. */
+    private void requireUnusedDataDir() throws ToolFailure {
+        List<String> names = Files.exists(dir.root()) ? listNames(dir.root()) : List.of();
+        String markerName = String.valueOf(dir.unfinishedRestore().getFileName());
+        if (names == null || !List.of(LOST_AND_FOUND, markerName).containsAll(names)) {
+            throw ToolFailure.error(
+                    "data-dir \"" + dir.root() + "\" not empty or could not be read");
         }
     }
 
     private void requireUnusedWalDir() throws ToolFailure {
-        if (Files.exists(dir.wal(), LinkOption.NOFOLLOW_LINKS)
-                && !List.of(LOST_AND_FOUND).equals(listNames(dir.wal()))) {
+        List<String> names =
+                Files.exists(dir.wal(), LinkOption.NOFOLLOW_LINKS)
+                        ? listNames(dir.wal())
+                        : List.of();
+        // An empty folder may be what an earlier attempt has left.
+        if (names == null || !List.of(LOST_AND_FOUND).containsAll(names)) {
             throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" exists");
         }
     }
@@ -94,10 +109,15 @@ final class RestoreFolders implements AutoCloseable {
     /**
      * Creates the folders for the database and the log. It first deletes what an earlier attempt
      * has written of the main store.
+     *
+     * @throws ToolFailure unless both folders are unused, or belong to an unfinished restore
      */
     void create() throws ToolFailure {
         try {
-            createWithParents(dir.root().toAbsolutePath());
+            if (!Files.exists(dir.unfinishedRestore())) {
+                requireUnusedDataDir();
+                mark(disk, dir);
+            }
             lockMarker();
             deleteMainStore();
             createFolder(dir.member());
@@ -112,60 +132,62 @@ final class RestoreFolders implements AutoCloseable {
     }
 
     /**
-     * Creates or opens the marker file, and locks it. If another restore was faster, this throws
-     * and leaves that restore's files alone. It also writes the log's path into a new marker, or
-     * checks that a resumed restore uses the same path.
+     * Locks the marker, checks that this restore may use both folders, and records the log's path.
+     * If another restore was faster, this throws and leaves that restore's files alone.
      */
     private void lockMarker() throws IOException, ToolFailure {
-        Set<StandardOpenOption> options =
-                EnumSet.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
-        if (!isResumed) {
-            options.add(StandardOpenOption.CREATE_NEW);
-        }
-        FileChannel file = FileChannel.open(dir.unfinishedRestore(), options);
+        FileChannel file =
+                FileChannel.open(
+                        dir.unfinishedRestore(), StandardOpenOption.READ, StandardOpenOption.WRITE);
         marker = file;
         // The restore that held the lock may have ended, and deleted the marker.
         if (!tryLock(file) || !Files.exists(dir.unfinishedRestore())) {
             throw ToolFailure.error("another restore is writing to " + dir.root());
         }
-        if (!isResumed && Files.exists(dir.member())) {
-            Files.delete(dir.unfinishedRestore());
-            throw ToolFailure.error("another restore has just written to " + dir.root());
-        }
         // Record the log's default location as a relative path, because an operator may move the
         // data directory, or mount it elsewhere.
         Path log = AbsolutePath.of(dir.wal());
         String logPath =
-                log.startsWith(AbsolutePath.of(dir.member())) ? "member/wal" : log.toString();
+                log.startsWith(AbsolutePath.of(dir.member())) ? DEFAULT_LOG : log.toString();
         String recordedLogPath =
                 new String(Channels.newInputStream(file).readAllBytes(), StandardCharsets.UTF_8);
         if (recordedLogPath.isEmpty()) {
-            if (isResumed) {
-                requireUnusedWalDir();
-            }
+            requireUnusedDataDir();
+            requireUnusedWalDir();
             Channels.newOutputStream(file).write(logPath.getBytes(StandardCharsets.UTF_8));
             file.force(true);
-            disk.syncDirectory(dir.root());
-        } else if (!recordedLogPath.equals(logPath)) {
+        } else if (recordedLogPath.equals(logPath)) {
+            requireNoUsedLog(dir.wal());
+            requireNoUsedLog(dir.root().resolve(DEFAULT_LOG));
+        } else {
             throw ToolFailure.error(
                     "the unfinished restore in %s has its log in %s; give the same --wal-dir, or move both aside"
                             .formatted(dir.root(), SafeText.of(recordedLogPath)));
         }
-        requireNoLog(dir.wal());
-        requireNoLog(dir.member().resolve("wal"));
         isOwner = true;
     }
 
     /**
-     * A restore writes its log last, so an unfinished restore rarely has one. An operator has
-     * probably put an old member back, and the restore must not delete it.
+     * Fails if a member may have run on the log in a folder. An operator has then put an old member
+     * back, and the restore must not delete it.
      */
-    private void requireNoLog(Path folder) throws ToolFailure {
+    private void requireNoUsedLog(Path folder) throws ToolFailure {
         List<String> names = Objects.requireNonNullElse(listNames(folder), List.of());
-        if (names.stream().anyMatch(name -> name.endsWith(".wal"))) {
+        long segments = names.stream().filter(name -> name.endsWith(".wal")).count();
+        if (segments > 1 || (segments == 1 && !isInInitialTerm(folder))) {
             throw ToolFailure.error(
                     "%s has a log that may be an old member's; move %s and any --wal-dir aside, and repeat the command"
                             .formatted(folder, dir.root()));
+        }
+    }
+
+    /** Whether a log has seen no election, like that of a restore that was killed at its end. */
+    private boolean isInInitialTerm(Path folder) {
+        try {
+            return MemberLog.read(disk, folder).state().map(LogState::term).orElse(0L)
+                    <= InitialLogFiles.TERM;
+        } catch (IOException _) {
+            return false;
         }
     }
 
@@ -205,14 +227,6 @@ final class RestoreFolders implements AutoCloseable {
     }
 
     /**
-     * From now on, a failure leaves the marker, so that no member starts with an empty store. It
-     * also leaves the complete keyspaces, so that the next attempt need not read them again.
-     */
-    void keepMarkerOnFailure() {
-        keepsMarker = true;
-    }
-
-    /**
      * Ends a successful restore: syncs the new folders, and removes the marker, so that a member
      * can start on them.
      */
@@ -237,13 +251,25 @@ final class RestoreFolders implements AutoCloseable {
     }
 
     private void discard() throws IOException {
-        if (isOwner) {
-            deleteMainStore();
-            if (isResumed || keepsMarker) {
-                return;
-            }
-            deleteTree(scratch());
-            Files.delete(dir.unfinishedRestore());
+        if (!isOwner) {
+            return;
+        }
+        deleteMainStore();
+        if (!Objects.requireNonNullElse(listNames(dir.root().resolve(KEYSPACES)), List.of())
+                .isEmpty()) {
+            return;
+        }
+        deleteTree(scratch());
+        deleteTree(dir.root().resolve(KEYSPACES));
+        deleteEmptyFolders();
+        // The deletions must be durable before the marker says that nothing is left.
+        disk.syncDirectory(dir.root());
+        Objects.requireNonNull(marker).truncate(0).force(true);
+    }
+
+    private void deleteEmptyFolders() throws IOException {
+        if (Files.isDirectory(dir.wal().resolve(KEYSPACES))) {
+            createdFolders.addFirst(dir.wal().resolve(KEYSPACES));
         }
         for (Path folder : createdFolders) {
             try {

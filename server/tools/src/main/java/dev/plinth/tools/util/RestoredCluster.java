@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -24,6 +25,11 @@ import java.util.TreeSet;
  * @param memberId the ID of the member that is being restored
  */
 record RestoredCluster(ClusterView members, long memberId, long clusterId) {
+    /** The member that is being restored. */
+    ClusterMember self() {
+        return Objects.requireNonNull(members.members().get(memberId));
+    }
+
     /**
      * Reads the cluster from the flags.
      *

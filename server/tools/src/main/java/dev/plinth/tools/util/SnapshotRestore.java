@@ -109,8 +109,11 @@ record SnapshotRestore(UtilContext context) {
      *
      * @param state the state to which the main store was restored
      * @param keyspaces where the keyspaces' data is; null if the origin has only the main store
+     * @param keepsEtcdId whether the cluster gets the ID that etcdutl computes from the flags, so
+     *     that either tool can restore a member. Otherwise the ID depends on the state too
      */
-    record RestoredMainStore(KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces) {}
+    record RestoredMainStore(
+            KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces, boolean keepsEtcdId) {}
 
     /** The source of the data: a snapshot file or a backup. */
     interface Origin {
@@ -144,7 +147,8 @@ record SnapshotRestore(UtilContext context) {
                                     context.console());
                             return new RestoredMainStore(
                                     ArchiveKeyspaces.stateOf(archive.main()),
-                                    new ArchiveKeyspaces(archive, file));
+                                    new ArchiveKeyspaces(archive, file),
+                                    /* keepsEtcdId= */ true);
                         }
                         SnapshotCopy.copy(path, database, skipsCheck, context.console());
                         // Check the pages of the copy, if the original has page checksums beside
@@ -152,7 +156,9 @@ record SnapshotRestore(UtilContext context) {
                         DatabaseCopyVerifier.verifyPages(context.disk(), path, database);
                         warnOfIgnoredLog(path);
                         return new RestoredMainStore(
-                                KeyspaceSource.State.of(file), /* keyspaces= */ null);
+                                KeyspaceSource.State.of(file),
+                                /* keyspaces= */ null,
+                                /* keepsEtcdId= */ true);
                     });
         } catch (IOException e) {
             throw ToolFailure.of(e);
@@ -193,17 +199,17 @@ record SnapshotRestore(UtilContext context) {
         }
         CompatVersion compat = UtilContext.compatVersion(flags);
         RestoredCluster cluster = RestoredCluster.of(flags);
-        String dataName = flags.text("data-dir");
-        Path data = context.dataDir(dataName.isEmpty() ? flags.text("name") + ".etcd" : dataName);
+        Path data = context.dataDir(dataDirName(flags.text("data-dir"), flags.text("name")));
         Path walDir = flags.text("wal-dir").isEmpty() ? null : context.path(flags.text("wal-dir"));
         DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
         Object[] logFields = logFields(flags, from);
         RestoredMainStore main;
         KeyspacesToRestore toRestore;
         KeyspaceRestore.Result result;
+        long clusterId;
         try (RestoreFolders folders = new RestoreFolders(context.disk(), dir)) {
-            context.log().info("restoring snapshot", logFields);
             folders.create();
+            context.log().info("restoring snapshot", logFields);
             main = origin.writeTo(dir.database());
             try (Database database =
                     Database.open(
@@ -211,9 +217,6 @@ record SnapshotRestore(UtilContext context) {
                             dir.database(),
                             Options.etcd().withLockWait(context.lockWait(flags)))) {
                 toRestore = clearNewerVersionAndReadCatalog(database, compat, main, data);
-                if (!toRestore.keyspaces().isEmpty()) {
-                    folders.keepMarkerOnFailure();
-                }
                 result =
                         new KeyspaceRestore(
                                         context,
@@ -228,7 +231,10 @@ record SnapshotRestore(UtilContext context) {
                                                 context.log()),
                                         folders.scratch())
                                 .run(toRestore.keyspaces(), flags.occurrences("skip-keyspace"));
-                completeMainStore(database, dir, cluster, result, bump, compat);
+                // A cluster with keyspaces never has etcdutl's ID, because etcd cannot run it.
+                boolean keepsEtcdId = main.keepsEtcdId() && result.newClusterIdsByOld().isEmpty();
+                clusterId = keepsEtcdId ? cluster.clusterId() : result.clusterId();
+                completeMainStore(database, dir, cluster, clusterId, result, bump, compat);
             } catch (DatabaseException e) {
                 throw ToolFailure.of(e);
             }
@@ -239,7 +245,18 @@ record SnapshotRestore(UtilContext context) {
         toRestore.accessNotes().forEach(context.console()::error);
         MissingKeyspaces.describeNewer(toRestore.createdLater()).forEach(context.console()::error);
         warnOfSmallBump(result.furthestBehindClients(), bump);
-        reportKeyspaces(result, toRestore);
+        if (clusterId != cluster.clusterId()) {
+            printClusterId(clusterId, result.newClusterIdsByOld().size());
+        }
+        MissingKeyspaces.requireNone(
+                result.missing(),
+                toRestore.createdLater().lost(),
+                toRestore.source().backupSourceFlags());
+    }
+
+    /** Returns the data directory that {@code --data-dir} and {@code --name} mean. */
+    static String dataDirName(String dataDir, String name) {
+        return dataDir.isEmpty() ? name + ".etcd" : dataDir;
     }
 
     /**
@@ -300,12 +317,13 @@ record SnapshotRestore(UtilContext context) {
             Database database,
             DataDir dir,
             RestoredCluster cluster,
+            long clusterId,
             KeyspaceRestore.Result keyspaces,
             long bump,
             CompatVersion compat)
             throws IOException {
         ClusterView members = cluster.members();
-        WalMetadata owner = new WalMetadata(cluster.memberId(), keyspaces.clusterId());
+        WalMetadata owner = new WalMetadata(cluster.memberId(), clusterId);
         boolean hasKeyspaces = !keyspaces.newClusterIdsByOld().isEmpty();
         // The applied index is normally the number of members: one log entry adds each. An index
         // that is higher by one tells the member that the keyspaces were restored too. Otherwise,
@@ -374,22 +392,13 @@ record SnapshotRestore(UtilContext context) {
         }
     }
 
-    /** Prints the new cluster ID if keyspaces were restored. Throws if any keyspace is missing. */
-    private void reportKeyspaces(KeyspaceRestore.Result result, KeyspacesToRestore toRestore)
-            throws ToolFailure {
-        int count = result.newClusterIdsByOld().size();
-        if (count > 0) {
-            context.console()
-                    .error(
-                            "restored the main store and %s as cluster %s; the restore of each member must print this ID"
-                                    .formatted(
-                                            count + (count == 1 ? " keyspace" : " keyspaces"),
-                                            MemberIds.text(result.clusterId())));
-        }
-        MissingKeyspaces.requireNone(
-                result.missing(),
-                toRestore.createdLater().lost(),
-                toRestore.source().backupSourceFlags());
+    private void printClusterId(long clusterId, int keyspaces) {
+        String others = " and " + keyspaces + (keyspaces == 1 ? " keyspace" : " keyspaces");
+        context.console()
+                .error(
+                        "restored the main store%s as cluster %s; the restore of each member must print this ID"
+                                .formatted(
+                                        keyspaces == 0 ? "" : others, MemberIds.text(clusterId)));
     }
 
     /**
@@ -397,8 +406,7 @@ record SnapshotRestore(UtilContext context) {
      * wrote them.
      */
     private static Object[] logFields(ParsedFlags flags, String from) {
-        String data = flags.text("data-dir");
-        String dataDirName = data.isEmpty() ? flags.text("name") + ".etcd" : data;
+        String dataDirName = dataDirName(flags.text("data-dir"), flags.text("name"));
         Path member = Path.of(dataDirName, "member").normalize();
         String log = flags.text("wal-dir");
         return new Object[] {

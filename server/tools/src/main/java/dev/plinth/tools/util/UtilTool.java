@@ -77,7 +77,9 @@ public final class UtilTool {
             Map<String, String> environment,
             List<String> words) {
         UtilContext context = new UtilContext(disk, clock, directory, console);
-        return new CommandLine(commands(context, environment), console, /* repeatsErrors= */ true)
+        Command root = commands(context, environment);
+        RestoreMarker.placeIfRestore(context, root, words);
+        return new CommandLine(root, console, /* repeatsErrors= */ true)
                 .execute(CertsCommand.withFlagsAsArguments(words));
     }
 

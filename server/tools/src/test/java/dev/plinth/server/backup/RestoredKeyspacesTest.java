@@ -35,6 +35,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -135,6 +137,31 @@ class RestoredKeyspacesTest {
 
     private static Keyspace shop() {
         return listed("shop", 0xa, Keyspace.State.ACTIVE);
+    }
+
+    private String restoredId(String words) {
+        Matcher id = Pattern.compile("as cluster (\\w+)").matcher(util(0, "restore " + words));
+        assertThat(id.find()).as(this::output).isTrue();
+        return id.group(1);
+    }
+
+    @Test
+    void clusterIdFollowsFromTheStateAndTheBump_alsoWithoutKeyspaces() throws IOException {
+        BackupSite.Cluster main = run(1, "first");
+        main.put("k", "second");
+        main.members.getFirst().work();
+        moveTo("");
+
+        String id = restoredId("--data-dir=a");
+        assertThat(restoredId("--data-dir=b --to-revision=3")).isEqualTo(id);
+        assertThat(
+                        List.of(
+                                id,
+                                // What etcd computes from the default flags.
+                                "cdf818194e3a8c32",
+                                restoredId("--data-dir=c --to-revision=2"),
+                                restoredId("--data-dir=d --bump-revision=9 --mark-compacted")))
+                .doesNotHaveDuplicates();
     }
 
     @Test

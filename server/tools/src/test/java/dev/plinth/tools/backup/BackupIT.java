@@ -73,7 +73,7 @@ class BackupIT {
         Path restored = dir.resolve("restored");
         assertThat(backup("restore", "--from", url(), "--data-dir", restored.toString()).stderr())
                 .contains("name the file with that key in --key-file");
-        assertThat(restored).doesNotExist();
+        assertThat(restored.resolve("member")).doesNotExist();
         backup(
                         "restore",
                         "--from",

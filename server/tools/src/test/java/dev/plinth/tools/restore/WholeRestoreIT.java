@@ -55,7 +55,7 @@ class WholeRestoreIT {
             site.backUp("shop", "main");
 
             String history = found("probably (--history \\S+),", failing(site.restore(3, BUMP)));
-            assertThat(site.data(3)).doesNotExist();
+            assertThat(site.data(3).resolve("member")).doesNotExist();
             assertThat(ok(site.restore(3, BUMP + " " + history)))
                     .contains("as cluster " + found(CLUSTER, first));
             site.start(3);

@@ -1,6 +1,7 @@
 package dev.plinth.tools.util;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.cli.Console;
 import dev.plinth.cli.ToolFailure;
@@ -13,13 +14,22 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.raft.HardState;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.RestoredDatabase;
+import dev.plinth.server.state.storage.WalEntryLog;
+import dev.plinth.server.state.storage.WalFiles;
+import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.walio.Replay;
 import dev.plinth.walio.SnapshotMark;
+import dev.plinth.walio.WalOptions;
+import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -78,6 +88,16 @@ class SnapshotRestoreTest {
                 List.of(words.split(" ")));
     }
 
+    private DataDir dataDir(String name) {
+        return new DataDir(new LinuxDisk(), folder.resolve(name), null, new CapturedLog().log());
+    }
+
+    private void assertOnlyMarked(String name) {
+        assertThat(folder.resolve(name).toFile().list()).containsExactly("restore.unfinished");
+        assertThatThrownBy(dataDir(name)::wasUsedBefore)
+                .hasMessageContainingAll("has not finished", "repeat its command", "starts empty");
+    }
+
     private String errors() {
         return errors.toString(StandardCharsets.UTF_8);
     }
@@ -104,7 +124,7 @@ class SnapshotRestoreTest {
 
         assertThat(errors()).contains("--bump-revision must be");
         assertThat(code).isEqualTo(ToolFailure.BAD_ARGUMENTS);
-        assertThat(folder.resolve("data")).doesNotExist();
+        assertOnlyMarked("data");
     }
 
     @Test
@@ -161,35 +181,99 @@ class SnapshotRestoreTest {
         assertThat(restore("snapshot.db --data-dir=data")).isOne();
         assertThat(errors()).contains("another restore is writing", "give the same --wal-dir");
 
-        // It cannot tell its own finished log from one that an operator has put there.
-        assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).isOne();
-        assertThat(errors()).contains(log + " has a log", "aside");
-        assertThat(log).isDirectoryContaining("glob:**.wal");
-
-        Files.move(log, folder.resolve("aside"));
         assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).as(this::errors).isZero();
         assertThat(folder.resolve("data").toFile().list()).containsExactly("member");
     }
 
     /** The old member need not have had the {@code --wal-dir} that the restore has. */
     @ParameterizedTest
-    @ValueSource(strings = {"--data-dir=data", "--data-dir=data --wal-dir=log"})
-    void repeatedRestoreKeepsAMemberThatTheOperatorHasPutBack(String folders) throws IOException {
-        assertThat(restore("snapshot.db --data-dir=old")).isZero();
-        Path data = Files.createDirectory(folder.resolve("data"));
-        Files.createFile(data.resolve("restore.unfinished"));
-        Files.writeString(folder.resolve("text.db"), "not a snapshot");
-        assertThat(restore("text.db " + folders)).isOne();
-        Path member = Files.move(folder.resolve("old/member"), data.resolve("member"));
+    @ValueSource(booleans = {false, true})
+    void killedRestoreKeepsAMemberThatTheOperatorHasPutBack(boolean hasWalDir) throws IOException {
+        Path data = folder.resolve("data");
+        Path member = data.resolve("member");
+        Files.createDirectories(member.resolve("snap"));
+        Files.write(member.resolve("snap/db"), snapshot);
+        try (WriteAheadLog log =
+                WriteAheadLog.create(
+                        new LinuxDisk(),
+                        new SystemClock(),
+                        member.resolve("wal"),
+                        new byte[1],
+                        WalOptions.defaults())) {
+            WalEntryLog entries = new WalEntryLog(log, WalFiles.wireForm(CompatVersion.V3_7));
+            entries.saveState(new HardState(2, 1, 0));
+            entries.sync();
+        }
+        Files.writeString(
+                data.resolve("restore.unfinished"),
+                hasWalDir ? folder.resolve("log").toString() : "member/wal");
 
-        assertThat(restore("text.db " + folders)).isOne();
+        assertThat(restore("snapshot.db --data-dir=data" + (hasWalDir ? " --wal-dir=log" : "")))
+                .isOne();
 
-        assertThat(member.resolve("snap/db")).isRegularFile();
+        assertThat(member.resolve("snap/db")).hasBinaryContent(snapshot);
         assertThat(member.resolve("wal")).isDirectoryContaining("glob:**.wal");
         assertThat(errors()).contains(member.resolve("wal") + " has a log");
+    }
 
-        Files.move(data, folder.resolve("aside"));
-        assertThat(restore("snapshot.db --data-dir=data")).as(this::errors).isZero();
+    @Test
+    void memberThatIsPutBackAfterAFailedRestoreStarts_andIsNotOverwritten() throws Exception {
+        assertThat(restore("snapshot.db --data-dir=old")).isZero();
+        Files.writeString(folder.resolve("text.db"), "not a snapshot");
+        assertThat(restore("text.db --data-dir=data")).isOne();
+        Files.move(folder.resolve("old/member"), folder.resolve("data/member"));
+
+        assertThat(restore("snapshot.db --data-dir=data")).isOne();
+
+        assertThat(errors()).contains("not empty");
+        assertThat(dataDir("data").wasUsedBefore()).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "snapshot restore none.db --data-dir=a.etcd",
+                "snapshot restore --data-dir a.etcd",
+                "snapshot restore snapshot.db --bump-revision=x --data-dir a.etcd",
+                "snapshot restore snapshot.db --no-such-flag --name=a",
+                "snapshot restore snapshot.db --name=a",
+                "snapshot restore snapshot.db --data-dir=a.etcd --wal-dir=snapshot.db/log",
+                "backup restore --data-dir=a.etcd",
+                "backup restore --data-dir=a.etcd --from=nonsense"
+            })
+    void failureMarksTheDirectory_unlessItHoldsAMember(String words) throws Exception {
+        assertThat(util(words)).isNotZero();
+        assertOnlyMarked("a.etcd");
+
+        assertThat(restore("snapshot.db --data-dir=a.etcd")).as(this::errors).isZero();
+        assertThat(util(words)).isNotZero();
+        assertThat(folder.resolve("a.etcd").toFile().list()).containsExactly("member");
+    }
+
+    @Test
+    void directoryWithOtherFilesIsMarked_andTheyStay() throws IOException {
+        Path notes = Files.createDirectories(folder.resolve("data")).resolve("notes");
+        Files.createFile(notes);
+
+        assertThat(restore("snapshot.db --data-dir=data")).isOne();
+        assertThat(restore("snapshot.db --data-dir=data")).isOne();
+
+        Files.delete(notes);
+        assertOnlyMarked("data");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "snapshot restore",
+                "snapshot restore --hlep",
+                "snapshot restore snapshot.db --data-dir=data --help",
+                "backup restore --from=nonsense --output=out.db"
+            })
+    void commandThatMeansNoDirectoryMarksNone(String words) {
+        var _ = util(words);
+
+        assertThat(folder.toFile().listFiles(File::isDirectory)).isEmpty();
     }
 
     /** Without the marker, a member would start with an empty store. */
@@ -283,7 +367,7 @@ class SnapshotRestoreTest {
     }
 
     @Test
-    void failureNamesItsCauseAndLeavesNothingBehind() throws IOException {
+    void failureNamesItsCauseAndLeavesOnlyTheMarker() throws IOException {
         byte[] gzip = packed("gzip", 1);
         requireFailure(
                 Arrays.copyOf(gzip, gzip.length / 2), "bad is a damaged or incomplete archive");
@@ -305,7 +389,9 @@ class SnapshotRestoreTest {
             assertThat(restore("bad " + target)).isOne();
             assertThat(errors()).contains(cause);
         }
-        assertThat(folder.resolve("new")).doesNotExist();
-        assertThat(folder.resolve("volume").toFile().listFiles()).containsExactly(lost.toFile());
+        assertOnlyMarked("new/data");
+        assertThat(folder.resolve("new/logs")).doesNotExist();
+        Files.delete(lost);
+        assertOnlyMarked("volume");
     }
 }

@@ -63,7 +63,8 @@ public final class DataDir {
     }
 
     /**
-     * A file that exists while a restore writes to the directory, and after one was interrupted.
+     * A file that exists from the start of a restore until one has succeeded. It is empty if the
+     * directory has nothing that a restore has written.
      */
     public Path unfinishedRestore() {
         return root.resolve(UNFINISHED_RESTORE);
@@ -99,11 +100,13 @@ public final class DataDir {
         } catch (IOException e) {
             throw new StartException("cannot access data directory: " + e.getMessage(), e);
         }
-        if (names.contains(UNFINISHED_RESTORE)) {
+        if (names.contains(UNFINISHED_RESTORE) && !hasMemberBesideEmptyMarker()) {
             throw new StartException(
                     "the restore into "
                             + root
-                            + " has not finished; wait for it, or repeat its command");
+                            + " has not finished; wait for it, or repeat its command. To do without"
+                            + " the restore, move this directory and any --wal-dir aside; the"
+                            + " member then starts empty, unless you put its old ones back");
         }
         boolean hasMember = names.contains("member");
         if (hasProxy) {
@@ -134,6 +137,15 @@ public final class DataDir {
                     "this file is not used; move it elsewhere");
         }
         return hasMember;
+    }
+
+    /** Whether a restore has left nothing, and an operator has then put a member's files here. */
+    private boolean hasMemberBesideEmptyMarker() throws StartException {
+        try {
+            return hasDatabase() && hasWal() && disk.status(unfinishedRestore()).sizeBytes() == 0;
+        } catch (IOException e) {
+            throw new StartException("cannot access data directory: " + e.getMessage(), e);
+        }
     }
 
     /** Whether there is a log. Any file whose name ends with {@code .wal} counts. */
