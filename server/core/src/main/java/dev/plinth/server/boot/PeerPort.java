@@ -40,6 +40,7 @@ import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import dev.plinth.server.state.snapshot.SnapshotSource;
 import dev.plinth.server.state.storage.WalFiles;
@@ -195,6 +196,7 @@ final class PeerPort {
      */
     NettyPeerTransport transport(
             Membership membership,
+            Supplier<Origin> origin,
             CompatVersion version,
             MessageReceiver receiver,
             SnapshotSource snapshots,
@@ -207,7 +209,8 @@ final class PeerPort {
                         membership.clusterId(),
                         version.release(),
                         form,
-                        () -> ownUrls(membership.view(), membership.localId()));
+                        () -> ownUrls(membership.view(), membership.localId()),
+                        origin);
         return new NettyPeerTransport(
                 self,
                 dialer(),

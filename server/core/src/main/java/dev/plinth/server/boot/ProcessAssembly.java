@@ -74,6 +74,8 @@ import org.jspecify.annotations.Nullable;
  * RunningParts} as soon as it runs.
  */
 final class ProcessAssembly {
+    private static final long ORIGIN_CHECK_NANOS = 500_000_000L;
+
     /** How often to look for requests that have waited too long. */
     private static final long EXPIRY_CHECK_SECONDS = 1;
 
@@ -146,6 +148,7 @@ final class ProcessAssembly {
         NettyPeerTransport transport =
                 peerPort.transport(
                         engine.membership(),
+                        core.origin()::current,
                         engine.version().current(),
                         consensus.receiver(),
                         core.snapshotSource(),
@@ -226,8 +229,11 @@ final class ProcessAssembly {
                         consensus.member(), auth, services.passwords(), rootPassword(), log);
         Timers timers = member.timers();
         WarmUpWait warmUp = warmUpWait(services);
+        timers.every(ORIGIN_CHECK_NANOS, () -> core.completeOrigin(transport));
         // The callback runs once the cluster knows this member.
         member.addMainTasks(() -> {
+            // Store the origin before any client can write.
+            core.completeOrigin(transport);
             extensions.announced();
             warmUp.runAfterWait(() -> serveClients(rootBootstrap, clients, services, watchdog));
         });

@@ -38,6 +38,12 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
         return false;
     }
 
+    /** Returns false, because each new or restored keyspace gets a cluster ID of its own. */
+    @Override
+    public boolean hasOrigin() {
+        return false;
+    }
+
     @Override
     public Passwords newPasswords(long cost, SecureRandom random, Executor threads) {
         return Passwords.onSharedThreads(cost, random, threads);

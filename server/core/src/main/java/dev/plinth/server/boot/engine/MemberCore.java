@@ -29,6 +29,7 @@ import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.TieredStorage;
 import dev.plinth.server.replication.hashes.SuspectSnapshotGuard;
+import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -37,13 +38,16 @@ import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.auth.SimpleTokens;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterVersionMetric;
 import dev.plinth.server.state.cluster.MemberVersion;
+import dev.plinth.server.state.origin.OriginStore;
 import dev.plinth.server.state.snapshot.DatabaseSnapshotSource;
 import dev.plinth.server.state.snapshot.ReceivedSnapshots;
 import dev.plinth.server.state.snapshot.SnapshotInstaller;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.SnapFiles;
 import dev.plinth.server.state.storage.StateReplacement;
@@ -54,6 +58,7 @@ import dev.plinth.server.threads.CallThreads;
 import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.io.Clock;
 import java.lang.management.ManagementFactory;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -72,6 +77,7 @@ import java.util.random.RandomGenerator;
  * @param receivedSnapshots databases received from leaders
  * @param snapshotSource provides snapshots for members that miss entries which the log no longer
  *     has
+ * @param origin says which log this member has
  */
 public record MemberCore(
         StorePolicy policy,
@@ -81,7 +87,8 @@ public record MemberCore(
         BackendQuota quota,
         ApplyRecorder recorder,
         ReceivedSnapshots receivedSnapshots,
-        DatabaseSnapshotSource snapshotSource) {
+        DatabaseSnapshotSource snapshotSource,
+        OriginStore origin) {
     private static final long NANOS_PER_MILLI = 1_000_000L;
 
     /**
@@ -204,7 +211,11 @@ public record MemberCore(
                         "Total number of ranges seen by this member.",
                         () -> version.current() == CompatVersion.V3_5,
                         recorder.operations()::ranges);
-        consensus.applyWith(applier::apply);
+        OriginStore origin = openOrigin(context, policy, engine, auth);
+        consensus.applyWith((data, offset, length, isNewer) -> {
+            origin.observeRequest(data, offset, length);
+            applier.apply(data, offset, length, isNewer);
+        });
         // Decides whether a snapshot may be sent while a CORRUPT alarm says that this member's keys
         // may be wrong.
         SuspectSnapshotGuard guard =
@@ -218,7 +229,46 @@ public record MemberCore(
         DatabaseSnapshotSource snapshotSource =
                 new DatabaseSnapshotSource(backend, consensus.applyLoop()::viewAt, guard);
         return new MemberCore(
-                policy, consensus, applier, auth, quota, recorder, received, snapshotSource);
+                policy,
+                consensus,
+                applier,
+                auth,
+                quota,
+                recorder,
+                received,
+                snapshotSource,
+                origin);
+    }
+
+    private static OriginStore openOrigin(
+            MemberContext context, StorePolicy policy, OpenedStorage engine, AuthStore auth) {
+        OriginStore origin =
+                new OriginStore(
+                        MarkFile.ofOrigin(context.disk(), context.dir()),
+                        engine.backend(),
+                        context.log());
+        if (policy.hasOrigin()) {
+            boolean isFounder = !engine.initialPeers().isEmpty();
+            origin.begin(engine.openedLog(), isFounder, engine.store(), auth.revision());
+            if (context.config().cluster().forceNewCluster()) {
+                origin.beginForcedBranch(engine.openedLog(), context.clock().wallMillis());
+            }
+        }
+        return origin;
+    }
+
+    /** Completes the main store's origin if that is possible now. */
+    public void completeOrigin(OriginStore.Peers peers) {
+        if (origin.current().isComplete()) {
+            return;
+        }
+        LocalMember member = consensus.member();
+        List<Long> others =
+                member.members().stream()
+                        .map(ClusterMember::id)
+                        .filter(id -> id != member.memberId())
+                        .toList();
+        origin.complete(member.memberId(), member.leaderId(), others, peers);
     }
 
     /** Collects what the services for clients need. */

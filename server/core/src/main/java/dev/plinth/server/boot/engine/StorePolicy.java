@@ -31,6 +31,11 @@ public interface StorePolicy {
         return true;
     }
 
+    /** Whether members compare the origins of their logs, because the cluster ID is not enough. */
+    default boolean hasOrigin() {
+        return true;
+    }
+
     /** Creates what hashes and checks passwords. */
     default Passwords newPasswords(long cost, SecureRandom random, Executor threads) {
         return new Passwords(cost, random, threads);

@@ -3,18 +3,21 @@ package dev.plinth.server.replication.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /**
  * Rejects messages from removed members, and messages for other members. It also tells the
- * transport whether to keep out members that run older software. Any thread.
+ * transport whether to keep out members that run older software or have another log. Any thread.
  */
 public final class MessageFilter {
     private final long localId;
     private final Log log;
     private volatile Set<Long> removed = Set.of();
     private volatile BooleanSupplier refusesOlder = () -> false;
+    private volatile Supplier<Origin> localOrigin = () -> Origin.NONE;
 
     public MessageFilter(long localId, Log log) {
         this.localId = localId;
@@ -40,6 +43,33 @@ public final class MessageFilter {
     /** Whether members that run etcd or Plinth up to 0.4.0 are kept out. */
     public boolean refusesOlderMembers() {
         return refusesOlder.getAsBoolean();
+    }
+
+    void compareOriginsWith(Supplier<Origin> origin) {
+        localOrigin = origin;
+    }
+
+    /** Whether a member is kept out because it has another log. Logs a warning if so. */
+    public boolean refusesOrigin(long memberId, Origin origin) {
+        Origin local = localOrigin.get();
+        // A member that a forced start has removed must learn that, so that it stops.
+        if (!local.conflictsWith(origin)
+                || (isRemoved(memberId) && !local.beganOtherwiseThan(origin))) {
+            return false;
+        }
+        log.warn(
+                "refusing a member whose data has another origin",
+                "remote-peer-id",
+                MemberIds.text(memberId),
+                "remote-origin",
+                origin.describe(),
+                "local-origin",
+                local.describe(),
+                "remedy",
+                "one of the two has an old directory, was restored from another state, or was not"
+                        + " restored. Keep the members with the data that you want, and restore"
+                        + " or replace the others");
+        return true;
     }
 
     /** Whether raft may see a message. Logs a warning if not. */

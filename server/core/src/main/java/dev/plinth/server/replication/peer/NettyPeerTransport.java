@@ -13,6 +13,8 @@ import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
+import dev.plinth.server.state.origin.OriginStore;
 import dev.plinth.walio.io.Clock;
 import io.netty.channel.Channel;
 import java.util.HashSet;
@@ -32,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * not know yet. Each message to a remote is sent as an HTTP request of its own, through a {@link
  * Pipeline}.
  */
-public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
+public final class NettyPeerTransport implements PeerTransport, OriginStore.Peers, AutoCloseable {
     /** The number of remotes is limited, because unknown senders can claim any id. */
     private static final int REMOTES_MAX = 64;
 
@@ -87,6 +89,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                         log);
 
         this.filter = new MessageFilter(self.memberId(), log);
+        filter.compareOriginsWith(self.origin());
     }
 
     public PeerContext peerContext() {
@@ -120,6 +123,18 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         }
         Peer peer = peer(memberId);
         return peer != null && peer.isCold();
+    }
+
+    @Override
+    public boolean isHeard(long memberId) {
+        Peer peer = peer(memberId);
+        return peer != null && peer.isHeard();
+    }
+
+    @Override
+    public @Nullable Origin originOf(long memberId) {
+        Peer peer = peer(memberId);
+        return peer != null && peer.isHeard() ? peer.origin() : null;
     }
 
     /** The filter that decides whose messages raft may see. */

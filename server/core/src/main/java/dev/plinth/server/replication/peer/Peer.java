@@ -5,11 +5,13 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connections to another member: two streams in each direction, single HTTP requests as a
@@ -208,6 +210,15 @@ public final class Peer {
     /** Whether the member's process is still warming up. */
     boolean isCold() {
         return status.isCold();
+    }
+
+    /** Whether the member has opened its message stream, which begins with its origin. */
+    boolean isHeard() {
+        return messageReader.isAccepted();
+    }
+
+    @Nullable Origin origin() {
+        return status.origin();
     }
 
     /** Tells the member that this process has finished its warm-up. */

@@ -2,8 +2,10 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.walio.io.Clock;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks whether another member is reachable and since when, whether it runs older software, and
@@ -18,6 +20,7 @@ final class PeerStatus {
     private boolean isRefusalLogged;
     private volatile boolean runsOlderRelease;
     private volatile boolean isCold;
+    private volatile @Nullable Origin origin;
 
     PeerStatus(long memberId, PeerMetrics metrics, Clock clock, Log log) {
         this.metrics = metrics;
@@ -69,6 +72,15 @@ final class PeerStatus {
 
     void setCold(boolean cold) {
         isCold = cold;
+    }
+
+    /** The origin that the member's message stream has last named; null if it has named none. */
+    @Nullable Origin origin() {
+        return origin;
+    }
+
+    void setOrigin(@Nullable Origin named) {
+        origin = named;
     }
 
     /** Records that the member is kept out because it runs an older release. */

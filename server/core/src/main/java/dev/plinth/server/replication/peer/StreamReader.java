@@ -5,6 +5,7 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
+import dev.plinth.server.replication.peer.codec.OriginNotice;
 import dev.plinth.server.replication.peer.codec.StreamDecoder;
 import dev.plinth.server.replication.peer.codec.StreamFormatException;
 import dev.plinth.server.replication.peer.codec.StreamKind;
@@ -15,6 +16,7 @@ import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.sockets.ChunkReader;
 import dev.plinth.server.sockets.ReusedReadBufferAllocator;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
@@ -83,6 +85,7 @@ final class StreamReader {
     private final Runnable onConnectionRefused;
     private final AtomicLong queuedBytes = new AtomicLong();
     private volatile @Nullable Channel channel;
+    private volatile boolean isAccepted;
     private volatile boolean isStopped;
     private long lastDialNanos;
 
@@ -116,6 +119,11 @@ final class StreamReader {
 
     boolean isOpen() {
         return channel != null;
+    }
+
+    /** Whether the member has accepted the stream, and it is still open. */
+    boolean isAccepted() {
+        return isAccepted;
     }
 
     void stop() {
@@ -225,7 +233,9 @@ final class StreamReader {
         @Override
         public void channelRead(ChannelHandlerContext context, Object part) throws IOException {
             try {
-                if (isBroken || closeIfOlderMemberRefused(context)) {
+                if (isBroken
+                        || closeIfOlderMemberRefused(context)
+                        || closeIfOriginRefused(context)) {
                     return;
                 }
                 recordArrivalOrThrowIfStale();
@@ -262,6 +272,21 @@ final class StreamReader {
             }
             isBroken = true;
             status.recordRefusal();
+            var _ = context.close();
+            return true;
+        }
+
+        /**
+         * Closes an open stream and returns true if the member has another log. Either origin may
+         * become known while the stream is open, so each read calls this.
+         */
+        private boolean closeIfOriginRefused(ChannelHandlerContext context) {
+            Origin origin = status.origin();
+            if (decoder == null || origin == null || !filter.refusesOrigin(memberId, origin)) {
+                return false;
+            }
+            isBroken = true;
+            arrived.clear();
             var _ = context.close();
             return true;
         }
@@ -323,7 +348,9 @@ final class StreamReader {
                 if (kind == StreamKind.MESSAGE) {
                     // The member counts as warm until it says on this stream that it is warming up.
                     status.setCold(false);
+                    status.setOrigin(PeerHeaders.origin(response.headers()));
                 }
+                isAccepted = true;
                 status.activate();
                 streamLog().info("established TCP streaming connection with remote peer");
                 if (HttpUtil.isTransferEncodingChunked(response)) {
@@ -352,6 +379,8 @@ final class StreamReader {
         private void admit(Message message) {
             if (WarmUpNotice.isNotice(message)) {
                 status.setCold(WarmUpNotice.saysCold(message));
+            } else if (OriginNotice.isNotice(message)) {
+                status.setOrigin(OriginNotice.origin(message));
             } else if (filter.admits(message)) {
                 arrived.add(message);
             }
@@ -370,7 +399,7 @@ final class StreamReader {
         /** Passes the messages that have arrived together to raft, as one batch. */
         @Override
         public void channelReadComplete(ChannelHandlerContext context) {
-            if (arrived.isEmpty()) {
+            if (arrived.isEmpty() || closeIfOriginRefused(context)) {
                 return;
             }
             dropOldProposals();
@@ -472,7 +501,8 @@ final class StreamReader {
 
         private static boolean isKnownPreconditionError(String text) {
             return text.equals(PeerHeaders.INCOMPATIBLE_VERSION)
-                    || text.equals(PeerHeaders.CLUSTER_MISMATCH);
+                    || text.equals(PeerHeaders.CLUSTER_MISMATCH)
+                    || text.equals(PeerHeaders.ORIGIN_MISMATCH);
         }
 
         @Override
@@ -485,6 +515,7 @@ final class StreamReader {
                 silenceCheck.cancel(/* mayInterruptIfRunning= */ false);
             }
             channel = null;
+            isAccepted = false;
             if (decoder != null && !isStopped) {
                 status.deactivate(kind.path() + " stream reader", "connection closed");
                 streamLog().warn("lost TCP streaming connection with remote peer", "error", "EOF");

@@ -3,11 +3,13 @@ package dev.plinth.server.replication.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.peer.codec.OriginNotice;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.codec.WarmUpNotice;
 import dev.plinth.server.sockets.ChunkWriter;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -61,6 +63,8 @@ final class StreamWriter {
          */
         private boolean isAnnouncedCold;
 
+        private Origin announcedOrigin = Origin.NONE;
+
         Connection(Channel channel, StreamEncoder encoder) {
             this.channel = channel;
             this.chunks = new ChunkWriter(channel.pipeline().context(HttpServerCodec.class));
@@ -87,11 +91,24 @@ final class StreamWriter {
         private void sendWarmUpState() {
             if (isCold.getAsBoolean() != isAnnouncedCold) {
                 isAnnouncedCold = !isAnnouncedCold;
-                ByteBuf frame = chunks.newChunkBuffer(SHORT_MESSAGES_BYTES);
-                encoder.encode(WarmUpNotice.of(isAnnouncedCold), frame);
-                chunks.write(frame, channel.newPromise());
-                chunks.flush();
+                sendNotice(WarmUpNotice.of(isAnnouncedCold));
             }
+        }
+
+        /** Tells the reader this member's origin, if that has changed. */
+        private void sendOrigin() {
+            Origin origin = peerContext.self().origin().get();
+            if (kind == StreamKind.MESSAGE && !origin.equals(announcedOrigin)) {
+                announcedOrigin = origin;
+                sendNotice(OriginNotice.of(origin));
+            }
+        }
+
+        private void sendNotice(Message notice) {
+            ByteBuf frame = chunks.newChunkBuffer(SHORT_MESSAGES_BYTES);
+            encoder.encode(notice, frame);
+            chunks.write(frame, channel.newPromise());
+            chunks.flush();
         }
 
         /**
@@ -102,6 +119,7 @@ final class StreamWriter {
                 fail("the peer does not read");
                 return;
             }
+            sendOrigin();
             unwrittenHeartbeats++;
             ByteBuf frame = chunks.newChunkBuffer(64);
             encoder.encodeLinkHeartbeat(frame);
@@ -131,6 +149,7 @@ final class StreamWriter {
          * the socket accepts more.
          */
         private void drain() {
+            sendOrigin();
             ByteBuf burst = null;
             while (channel.isWritable()) {
                 Message message = pollFor(this);

@@ -41,6 +41,11 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "stalled");
     }
 
+    /** The file with the origin of the member's log. */
+    public static MarkFile ofOrigin(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "origin");
+    }
+
     /** The mark of a pod that has begun to found the cluster of its StatefulSet. */
     public static MarkFile ofFounding(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.member(), "founding");

@@ -8,7 +8,8 @@ import java.util.function.Consumer;
 
 /**
  * Decodes what {@link MessageEncoder} writes: the length of each message, and the message. Drops
- * link heartbeats, which only keep the connection alive, but passes on each {@link WarmUpNotice}.
+ * link heartbeats, which only keep the connection alive, but passes on each {@link WarmUpNotice}
+ * and {@link OriginNotice}.
  */
 public final class MessageDecoder implements StreamDecoder {
     /**
@@ -51,8 +52,10 @@ public final class MessageDecoder implements StreamDecoder {
     }
 
     private static void emitUnlessLinkHeartbeat(Message message, Consumer<Message> messages) {
-        // A WarmUpNotice has the form of a link heartbeat, but must not be dropped.
-        if (!MessageEncoder.isLinkHeartbeat(message) || WarmUpNotice.isNotice(message)) {
+        // A notice has the form of a link heartbeat, but must not be dropped.
+        if (!MessageEncoder.isLinkHeartbeat(message)
+                || WarmUpNotice.isNotice(message)
+                || OriginNotice.isNotice(message)) {
             messages.accept(message);
         }
     }

@@ -10,6 +10,7 @@ import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import java.util.EnumMap;
 import java.util.Map;
@@ -113,10 +114,16 @@ public final class PeerRouter implements PeerRequests {
         if (endpoint.equals(streams)) {
             exchange.setResponseHeader(PeerHeaders.VERSION, self.release());
             exchange.setResponseHeader(PeerHeaders.ACCESS, PeerHeaders.ACCESS_LEVEL);
+            exchange.setResponseHeader(PeerHeaders.ORIGIN, self.origin().get().toString());
         }
         String refusal = PeerHeaders.reasonToRefuse(exchange.headers(), self, log);
         if (refusal != null) {
             return RequestBody.discardThen(() -> exchange.refuse(412, refusal));
+        }
+        Long sender = PeerHeaders.sender(exchange.headers());
+        Origin origin = PeerHeaders.origin(exchange.headers());
+        if (sender != null && origin != null && filter.refusesOrigin(sender, origin)) {
+            return RequestBody.discardThen(() -> exchange.refuse(412, PeerHeaders.ORIGIN_MISMATCH));
         }
         // Members that run etcd or Plinth up to 0.4.0 do not send the header ACCESS.
         if (!exchange.headers().contains(PeerHeaders.ACCESS) && filter.refusesOlderMembers()) {

@@ -2,6 +2,7 @@ package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -38,6 +39,10 @@ public final class PeerHeaders {
     /** The value of the header {@link #ACCESS}. */
     public static final String ACCESS_LEVEL = "1";
 
+    /** The sender's {@link Origin}. etcd and Plinth up to 0.5.0 neither send nor read it. */
+    public static final String ORIGIN = "X-Plinth-Origin";
+
+    public static final String ORIGIN_MISMATCH = "origin mismatch";
     public static final String INCOMPATIBLE_VERSION = "incompatible version";
     public static final String CLUSTER_MISMATCH = "cluster ID mismatch";
 
@@ -58,6 +63,7 @@ public final class PeerHeaders {
         headers.set(VERSION, self.release());
         headers.set(CLUSTER_VERSION_MIN, OLDEST_CLUSTER_VERSION);
         headers.set(ACCESS, ACCESS_LEVEL);
+        headers.set(ORIGIN, self.origin().get().toString());
         headers.set(CLUSTER, MemberIds.text(self.clusterId()));
         headers.set(
                 PEER_URLS,
@@ -107,6 +113,11 @@ public final class PeerHeaders {
             return CLUSTER_MISMATCH;
         }
         return null;
+    }
+
+    /** The origin of the sender of a request or response; null if its program has no origins. */
+    public static @Nullable Origin origin(HttpHeaders headers) {
+        return Origin.parse(headers.get(ORIGIN));
     }
 
     private static String reportIncompatible(
