@@ -25,6 +25,7 @@ import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.TieredStorage;
@@ -212,10 +213,7 @@ public record MemberCore(
                         () -> version.current() == CompatVersion.V3_5,
                         recorder.operations()::ranges);
         OriginStore origin = openOrigin(context, policy, engine, auth);
-        consensus.applyWith((data, offset, length, isNewer) -> {
-            origin.observeRequest(data, offset, length);
-            applier.apply(data, offset, length, isNewer);
-        });
+        consensus.applyWith(entryApplier(origin, applier));
         // Decides whether a snapshot may be sent while a CORRUPT alarm says that this member's keys
         // may be wrong.
         SuspectSnapshotGuard guard =
@@ -238,6 +236,18 @@ public record MemberCore(
                 received,
                 snapshotSource,
                 origin);
+    }
+
+    /** Returns what the apply loop must call for each request. An extension may wrap it. */
+    public ApplyLoop.EntryApplier entryApplier() {
+        return entryApplier(origin, applier);
+    }
+
+    private static ApplyLoop.EntryApplier entryApplier(OriginStore origin, Applier applier) {
+        return (data, offset, length, isNewer) -> {
+            origin.observeRequest(data, offset, length);
+            applier.apply(data, offset, length, isNewer);
+        };
     }
 
     private static OriginStore openOrigin(

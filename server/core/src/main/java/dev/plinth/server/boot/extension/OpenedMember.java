@@ -56,7 +56,7 @@ public record OpenedMember(
                 core.quota(),
                 engine.membership(),
                 core.consensus(),
-                core.applier()::apply,
+                core.entryApplier(),
                 core.applier()::extendWith,
                 parts);
     }
