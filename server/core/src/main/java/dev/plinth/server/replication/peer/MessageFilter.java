@@ -45,7 +45,7 @@ public final class MessageFilter {
         return refusesOlder.getAsBoolean();
     }
 
-    void compareOriginsWith(Supplier<Origin> origin) {
+    public void compareOriginsWith(Supplier<Origin> origin) {
         localOrigin = origin;
     }
 
