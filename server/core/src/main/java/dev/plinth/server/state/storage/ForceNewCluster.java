@@ -93,6 +93,18 @@ public final class ForceNewCluster {
                     opened.state().commit(),
                     "commit-index",
                     last);
+            if (!others.isEmpty()) {
+                log.warn(
+                        "removed all other members; writes that they acknowledged without this"
+                                + " member are lost",
+                        "removed-member-ids",
+                        others.keySet().stream().map(MemberIds::text).toList(),
+                        "last-index",
+                        commit,
+                        "remedy",
+                        "keep their directories and the backup until you have checked the data;"
+                                + " remove --force-new-cluster before you add a member");
+            }
             kept.addAll(added);
             return opened.with(state, kept);
         } catch (IOException | RaftDecodeException e) {
