@@ -58,6 +58,11 @@ public final class MemberObserver {
         }
         long applied = member.consensus().member().appliedIndex();
         committed.quorums().applied(applied, member.membership().view());
+        // A stalled member may have applied a part of the next entry.
+        if (applied == member.backend().get().consistentIndex()
+                && member.consensus().member().damage() == null) {
+            committed.quorums().requireAgreement(index, applied, member.membership().view());
+        }
         if (seenApplied < applied) {
             recordApplied(applied);
             committed.reached(index, applied, member.store().currentRevision());

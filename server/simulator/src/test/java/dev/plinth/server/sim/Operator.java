@@ -1,9 +1,13 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.boot.WholeMember.Joining;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.MemberJson;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -83,6 +87,8 @@ public final class Operator {
                 if (options.removesLeaders() && leadsOtherVoters(member)) {
                     long id = member.memberId();
                     ask(member, "remove " + name(id), () -> remove(member, id));
+                } else if (draw < 1 && options.hasMembershipTraps()) {
+                    storeWrongRow(member);
                 } else if (draw < 2) {
                     defragment(member);
                 } else if (draw < 3) {
@@ -144,6 +150,38 @@ public final class Operator {
 
     // --- members ---
 
+    /**
+     * Gives a database a row as old versions of etcd leave it: a former member, or a voter that is
+     * still a learner. It matters at the member's next start, and in the snapshots that it sends.
+     */
+    private void storeWrongRow(SimulatedMember member) {
+        ClusterView known = member.up().view();
+        if (!known.members().containsKey(member.memberId())) {
+            return;
+        }
+        ClusterMember any = known.list().get(random.nextInt(known.members().size()));
+        ClusterMember wrong =
+                random.nextBoolean()
+                        ? new ClusterMember(any.id(), any.name(), any.peerUrls(), List.of(), true)
+                        : new ClusterMember(1, "former", List.of("http://old:1"), List.of(), false);
+        String row = MemberJson.write(wrong);
+        time.tell(() -> "member %d: gets the row %s".formatted(member.index(), row));
+        member.call(
+                member.life(),
+                () -> {
+                    Backend backend = member.up().backend();
+                    backend.beginMaintenance();
+                    try {
+                        backend.put(
+                                SchemaBucket.MEMBERS,
+                                MemberIds.text(wrong.id()).getBytes(StandardCharsets.UTF_8),
+                                row.getBytes(StandardCharsets.UTF_8));
+                    } finally {
+                        backend.endMaintenance();
+                    }
+                });
+    }
+
     private void changeMembers(SimulatedMember member) {
         changes++;
         ClusterView known = member.up().view();
@@ -158,7 +196,8 @@ public final class Operator {
             ask(member, "vote for " + name(id), () -> member.up().cluster().promote(id, ""));
         } else if (vacant != null && random.nextInt(options.members() + 2) >= all.size() - 1) {
             String url = vacant.nextUrl();
-            boolean isLearner = random.nextInt(3) > 0 && learners.isEmpty();
+            boolean isLearner =
+                    random.nextInt(3) > 0 && (learners.isEmpty() || options.hasMembershipTraps());
             ask(
                     member,
                     "add " + url + (isLearner ? " as learner" : ""),

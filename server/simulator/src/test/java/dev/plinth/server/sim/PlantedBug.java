@@ -6,6 +6,8 @@ import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.sim.availability.TwinSimulation;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.walio.io.DiskFile;
 import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeElement;
@@ -304,6 +306,13 @@ public enum PlantedBug {
                     "requireKnownLogOwner",
                     returning("isDatabaseFromBeforeJoin", 0))),
 
+    /** Each member judges the addition of a learner by its own {@code --max-learners}. */
+    LEARNER_LIMIT_IS_LOCAL(in(MemberJson.class, "writeLearnerAddition", writingOnlyTheMember())),
+
+    /** A start takes the voters from the database, and not from raft's snapshot and log. */
+    VOTERS_TAKEN_FROM_DATABASE(
+            in("dev.plinth.server.boot.engine.StorageOpener", "open", withoutCallOf("correct"))),
+
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(
@@ -331,7 +340,14 @@ public enum PlantedBug {
 
     /** The search begins here. See {@link SimulationOptions#hasColdMembers}. */
     long firstSeed() {
-        return this == COLD_SUCCESSOR_CHOSEN || this == COLD_VOTER_CAMPAIGNS_FIRST ? 401 : 1;
+        return switch (this) {
+            case COLD_SUCCESSOR_CHOSEN,
+                    COLD_VOTER_CAMPAIGNS_FIRST,
+                    LEARNER_LIMIT_IS_LOCAL,
+                    VOTERS_TAKEN_FROM_DATABASE ->
+                    401;
+            default -> 1;
+        };
     }
 
     /** Whether the bug only delays calls, so that it takes a {@link TwinSimulation} to find it. */
@@ -517,6 +533,16 @@ public enum PlantedBug {
             }
             code.with(element);
         };
+    }
+
+    private static CodeTransform writingOnlyTheMember() {
+        MethodTypeDesc type =
+                MethodTypeDesc.of(
+                        ConstantDescs.CD_String, ClassDesc.of(ClusterMember.class.getName()));
+        return atStart(code ->
+                code.aload(0)
+                        .invokestatic(ClassDesc.of(MemberJson.class.getName()), "write", type)
+                        .areturn());
     }
 
     private static CodeTransform returningTrue() {

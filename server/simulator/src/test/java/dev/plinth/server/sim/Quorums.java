@@ -22,6 +22,7 @@ public final class Quorums {
     private final Deque<List<Long>> voters = new ArrayDeque<>();
     private ClusterView newest = new ClusterView(new TreeMap<>(), Set.of(), null, null);
     private long newestIndex = -1;
+    private final Map<Long, ClusterView> viewByIndex = new HashMap<>();
 
     /** Registers a member's log. It stays registered after the member is gone. */
     public void has(long memberId, LogRecord log) {
@@ -41,6 +42,17 @@ public final class Quorums {
             if (voters.size() > REMEMBERED) {
                 voters.removeFirst();
             }
+        }
+    }
+
+    /** Checks that all members have the same members after the same entry. */
+    void requireAgreement(int member, long index, ClusterView view) {
+        ClusterView first = viewByIndex.putIfAbsent(index, view);
+        if (first != null && !first.members().equals(view.members())) {
+            throw new Violation(
+                    "members",
+                    "after entry %d, member %d has %s instead of %s"
+                            .formatted(index, member, view.list(), first.list()));
         }
     }
 

@@ -243,6 +243,14 @@ public record SimulationOptions(
         return members > 1 && generator(seed, 12).nextInt(3) == 0;
     }
 
+    /**
+     * Whether the members differ in {@code --max-learners}, and their databases get the wrong rows
+     * that old versions of etcd leave. The first 400 seeds keep their course.
+     */
+    boolean hasMembershipTraps() {
+        return seed > 400 && generator(seed, 81).nextBoolean();
+    }
+
     public long electionNanos() {
         return electionMillis * MILLI;
     }
@@ -283,6 +291,9 @@ public record SimulationOptions(
                         "--initial-cluster=" + String.join(",", cluster),
                         "--initial-cluster-token=simulation",
                         "--initial-advertise-peer-urls=" + url));
+        if (hasMembershipTraps()) {
+            flags.add("--max-learners=" + (1 + (seed + member) % 2));
+        }
         if (lacksOldEntries()) {
             flags.add("--max-wals=1");
             flags.add("--catch-up-from-disk=" + ((seed() + member) % 3 != 0));

@@ -1,7 +1,5 @@
 package dev.plinth.tools.util;
 
-import com.google.protobuf.InvalidProtocolBufferException;
-import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.Bucket;
@@ -10,31 +8,38 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.raft.Bytes;
-import dev.plinth.raft.ConfChange;
-import dev.plinth.raft.ConfChangeType;
+import dev.plinth.raft.ConfState;
 import dev.plinth.raft.Entry;
-import dev.plinth.raft.EntryType;
 import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.raft.Snapshot;
+import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.ConfStateJson;
+import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
+import dev.plinth.server.state.cluster.RaftMembers;
+import dev.plinth.server.state.storage.LoggedSnapshot;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
+import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -44,7 +49,9 @@ import org.jspecify.annotations.Nullable;
  * file.
  */
 final class SurvivorReader {
-    private final Map<Long, ClusterMember> members = new TreeMap<>(Long::compareUnsigned);
+    private final NavigableMap<Long, ClusterMember> members = new TreeMap<>(Long::compareUnsigned);
+    private final Set<Long> removedIds = new HashSet<>();
+    private ConfState confState = ConfState.EMPTY;
     private long appliedIndex;
     private long appliedTerm;
 
@@ -75,11 +82,6 @@ final class SurvivorReader {
                                 reader.appliedIndex,
                                 log.snapshot().index()));
             }
-            for (LogEntry entry : log.entries()) {
-                if (entry.index() > reader.appliedIndex && entry.index() <= commitIndex) {
-                    reader.applyToMembers(Entry.decode(entry.bytes(), 0, entry.bytes().length));
-                }
-            }
             WalMetadata owner = WalMetadata.decode(log.metadata());
             boolean hasIncompleteLog = reader.appliedIndex > log.lastIndex();
             long logTerm =
@@ -97,10 +99,11 @@ final class SurvivorReader {
                     hasIncompleteLog,
                     Files.getLastModifiedTime(Objects.requireNonNullElse(log.endFile(), logFolder))
                             .toInstant(),
-                    List.copyOf(reader.members.values()));
+                    reader.membersAt(commitIndex, database, log));
         } catch (DatabaseException
                 | RaftDecodeException
                 | StartException
+                | IllegalStateException
                 | IllegalArgumentException e) {
             throw new IOException(e.getMessage(), e);
         }
@@ -128,8 +131,23 @@ final class SurvivorReader {
             if (stored != null) {
                 Cursor cursor = stored.cursor();
                 for (boolean found = cursor.first(); found; found = cursor.next()) {
-                    put(MemberJson.read(cursor.value().toArray(ValueLayout.JAVA_BYTE)).member());
+                    ClusterMember member =
+                            MemberJson.read(cursor.value().toArray(ValueLayout.JAVA_BYTE)).member();
+                    members.put(member.id(), member);
                 }
+            }
+            Bucket removed = read.root().bucket(SchemaBucket.MEMBERS_REMOVED.nameBytes());
+            if (removed != null) {
+                Cursor cursor = removed.cursor();
+                for (boolean found = cursor.first(); found; found = cursor.next()) {
+                    removedIds.add(
+                            MemberIds.parse(
+                                    new String(cursor.keyBytes(), StandardCharsets.US_ASCII)));
+                }
+            }
+            MemorySegment roles = meta == null ? null : meta.get(MetaKeys.confState());
+            if (roles != null) {
+                confState = ConfStateJson.read(roles.toArray(ValueLayout.JAVA_BYTE));
             }
         }
     }
@@ -141,75 +159,34 @@ final class SurvivorReader {
                 : ByteBuffer.wrap(value.toArray(ValueLayout.JAVA_BYTE)).getLong();
     }
 
-    private void put(ClusterMember member) {
-        members.put(member.id(), member);
-    }
-
     /**
-     * Applies an entry to the list of members, if it concerns a member. The database lags behind
-     * the log, so the last such changes may only be in the log.
+     * Returns the members after an entry. The database lags behind the log, and old versions of
+     * etcd have left wrong members in it, so this goes by the snapshot and the log, like a start.
      */
-    private void applyToMembers(Entry entry) throws RaftDecodeException {
-        Bytes data = entry.data();
-        if (data == null) {
-            return;
+    private List<ClusterMember> membersAt(long commitIndex, Database database, Replay log)
+            throws IOException, RaftDecodeException {
+        ClusterView rows =
+                new ClusterView(
+                        members, removedIds, /* version= */ null, /* downgradeTarget= */ null);
+        if (appliedIndex > log.lastIndex()) {
+            return rows.list();
         }
-        if (entry.type() == EntryType.CONF_CHANGE) {
-            applyToMembers(ConfChange.decode(data));
-            return;
+        Path snapDir = database.path().toAbsolutePath().resolveSibling(".");
+        Snapshot start = LoggedSnapshot.read(new LinuxDisk(), snapDir, log.snapshot());
+        if (start == null) {
+            // Only the database shows the members.
+            start =
+                    new Snapshot(
+                            /* data= */ null,
+                            new SnapshotMetadata(rows.confState(), appliedIndex, appliedTerm));
         }
-        try {
-            // The request with which a member publishes its name and client URLs. For any other
-            // request, this is empty, and its ID 0 matches no member.
-            var published = InternalRaftRequest.parseFrom(data.toArray()).getClusterMemberAttrSet();
-            ClusterMember old = members.get(published.getMemberID());
-            if (old != null) {
-                put(
-                        new ClusterMember(
-                                old.id(),
-                                published.getMemberAttributes().getName(),
-                                old.peerUrls(),
-                                published.getMemberAttributes().getClientUrlsList(),
-                                old.isLearner()));
+        List<Entry> committed = new ArrayList<>();
+        for (LogEntry entry : log.entries()) {
+            if (entry.index() > start.index() && entry.index() <= commitIndex) {
+                committed.add(Entry.decode(entry.bytes(), 0, entry.bytes().length));
             }
-        } catch (InvalidProtocolBufferException _) {
-            // A request of the V2 API. At most a member's name is missed.
         }
-    }
-
-    private void applyToMembers(ConfChange change) {
-        // The context describes the member. A change without a context is treated as a removal.
-        Bytes context = change.context();
-        if (change.type() == ConfChangeType.REMOVE_NODE || context == null) {
-            members.remove(change.nodeId());
-            return;
-        }
-        MemberJson.Change wanted = MemberJson.read(context.toArray());
-        ClusterMember old = members.get(change.nodeId());
-        List<String> urls = wanted.member().peerUrls();
-        if (old == null) {
-            // Add the member only if the change is valid, because the log also holds changes that
-            // the members refused.
-            if (!wanted.isPromotion()
-                    && change.type() != ConfChangeType.UPDATE_NODE
-                    && areUnused(urls)) {
-                put(wanted.member());
-            }
-        } else if (wanted.isPromotion()) {
-            put(
-                    new ClusterMember(
-                            old.id(),
-                            old.name(),
-                            old.peerUrls(),
-                            old.clientUrls(),
-                            /* isLearner= */ false));
-        } else if (change.type() == ConfChangeType.UPDATE_NODE) {
-            put(new ClusterMember(old.id(), old.name(), urls, old.clientUrls(), old.isLearner()));
-        }
-    }
-
-    private boolean areUnused(List<String> urls) {
-        return members.values().stream()
-                .allMatch(each -> Collections.disjoint(each.peerUrls(), urls));
+        RaftMembers.Stored stored = new RaftMembers.Stored(rows, confState, appliedIndex);
+        return RaftMembers.after(stored, start, committed).view().list();
     }
 }

@@ -23,6 +23,7 @@ import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.state.cluster.RaftMembers;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.snapshot.ReceivedSnapshots;
 import dev.plinth.server.state.storage.BackendOpener;
@@ -158,6 +159,17 @@ public final class StorageOpener {
                         config.cluster().learnersMax(),
                         log);
         membership.load();
+        RaftMembers raftMembers =
+                isRestart ? files.raftMembers(openedLog, Membership.readStored(backend)) : null;
+        // The log and the database must belong to the same member.
+        checks.requireKnownLogOwner(files, openedLog, membership.view(), raftMembers);
+        checks.requireSupportedVersion(membership.view(), config.compat());
+        if (raftMembers != null) {
+            membership.correct(raftMembers);
+        }
+        if (plan != null) {
+            membership.setListedAtJoin(plan.existingMembers());
+        }
         if (isRestart) {
             log.info(
                     "recovered v3 backend",
@@ -171,9 +183,6 @@ public final class StorageOpener {
                     ByteSizes.text(backend.sizeInUseBytes()));
             membership.logRecovered();
         }
-        // The log and the database must belong to the same member.
-        checks.requireKnownLogOwner(files, openedLog, membership.view());
-        checks.requireSupportedVersion(membership.view(), config.compat());
         if (startVersion != config.compat()) {
             log.info(
                     "keeping the cluster's version, so that etcd can still use the data",

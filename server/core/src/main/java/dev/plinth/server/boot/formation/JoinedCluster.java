@@ -52,7 +52,6 @@ public final class JoinedCluster {
             ClusterPlan plan = planFromMemberLists(remote);
             String version =
                     compatibleVersion(plan.existingMembers(), plan.identity().memberId(), remote);
-            checkLearnerLimit(plan.existingMembers());
             requireNoVoteForReplica(plan);
             return new ClusterPlan(
                     plan.identity(),
@@ -223,13 +222,6 @@ public final class JoinedCluster {
     private static String nextMinor(String version) {
         String[] parts = version.split("\\.", 3);
         return parts[0] + "." + (Integer.parseInt(parts[1]) + 1) + ".0";
-    }
-
-    private void checkLearnerLimit(List<ClusterMember> existing) throws StartException {
-        long learners = existing.stream().filter(ClusterMember::isLearner).count();
-        if (learners > config.cluster().learnersMax()) {
-            throw new StartException("membership: too many learner members in cluster");
-        }
     }
 
     private void requireNoVoteForReplica(ClusterPlan plan) throws StartException {

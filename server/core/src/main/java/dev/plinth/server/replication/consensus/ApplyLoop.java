@@ -3,7 +3,9 @@ package dev.plinth.server.replication.consensus;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.ConfChange;
+import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.server.agent.Agent;
@@ -90,6 +92,7 @@ public final class ApplyLoop implements Agent {
     private final AppliedIndex appliedIndex;
     private final Log log;
     private final RaftInbox inbox;
+    private final boolean startedWithEntries;
 
     /** Gets the first index of each batch, before it is applied. */
     private final LongConsumer onBatch;
@@ -158,6 +161,7 @@ public final class ApplyLoop implements Agent {
         this.appliedIndex = appliedIndex;
         this.onBatch = onBatch;
         this.log = log;
+        this.startedWithEntries = appliedIndex.get() > 0;
         this.lastView = membership.view();
         views.put(appliedIndex.get(), lastView);
         if (backend.consistentTerm() > 0) {
@@ -257,6 +261,19 @@ public final class ApplyLoop implements Agent {
     /** Whether the cluster is being downgraded. Only for the apply loop. */
     boolean isDowngrading() {
         return lastView.downgradeTarget() != null;
+    }
+
+    /** See {@link Membership#takeSnapshotRequest}. Only for the apply loop. */
+    boolean takeSnapshotRequest() {
+        return membership.takeSnapshotRequest();
+    }
+
+    /**
+     * Whether a new member might get another state than this one by replaying the whole log. That
+     * is assumed for the entries of earlier starts. Only for the apply loop.
+     */
+    boolean mayHaveDisputedEntry() {
+        return startedWithEntries || membership.hasDisputedEntry();
     }
 
     /** The size of all entries applied since the start. Only for the apply loop. */
@@ -484,6 +501,9 @@ public final class ApplyLoop implements Agent {
                 ClusterView before = lastView;
                 lastView = view;
                 views.put(index, view);
+                if (entry.type() == EntryType.NORMAL) {
+                    announceLateLearners(index, before, view);
+                }
                 if (isLowered(before.version(), view.version())) {
                     events().versionLowered(before, view);
                 }
@@ -497,6 +517,20 @@ public final class ApplyLoop implements Agent {
                 backend.endEntry();
             } else {
                 backend.abandonEntry();
+            }
+        }
+    }
+
+    /**
+     * Tells raft and the transport of a learner that this member had refused, and has added now
+     * that the learner has published its attributes.
+     */
+    private void announceLateLearners(long index, ClusterView before, ClusterView view) {
+        for (long id : view.members().keySet()) {
+            if (!before.members().containsKey(id)) {
+                ConfChange addition = ConfChange.of(ConfChangeType.ADD_LEARNER_NODE, id);
+                events().membersChanged(addition, view);
+                memberChanges.onApplied(index, addition, view, events()::removalDurable);
             }
         }
     }

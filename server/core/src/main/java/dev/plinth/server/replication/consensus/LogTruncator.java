@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * the log from the newest snapshot on, and refuses to start if it finds a higher version than its
  * own there.
  *
+ * <p>A snapshot also follows the addition of a second learner, and a refused addition. etcd and
+ * Plinth up to 0.5.0 judge these by their own limit whenever they replay them.
+ *
  * <p>A snapshot that is due normally waits for the next checkpoint, which may be seconds away. With
  * {@link Settings#forcesCheckpoints}, it forces a checkpoint instead, and the log in memory is
  * trimmed once for each {@link Settings#snapshotCount} entries.
@@ -233,7 +236,9 @@ public final class LogTruncator {
         boolean isLogLarge =
                 applyLoop.appliedBytes() - appliedBytesAtForcedSnapshot
                         > settings.fileBytesMax().getAsLong() / FILE_BYTES_DIVISOR;
+        boolean isRequested = applyLoop.takeSnapshotRequest();
         if (isVersionLowered
+                || isRequested
                 || isLogLarge
                 || (settings.forcesCheckpoints()
                         && appliedIndex - snapshotSequencer.newestIndex()
@@ -286,6 +291,10 @@ public final class LogTruncator {
         if (appliedIndex == lastRestoreIndex) {
             // The log in memory is still the old one, or the log writer is just replacing it.
             return;
+        }
+        if (raftAppliedIndex > 0 && applyLoop.mayHaveDisputedEntry()) {
+            // Without the first entry, raft sends a new member a snapshot.
+            compact(/* compactIndex= */ 1, appliedIndex);
         }
         dropUnneeded(appliedIndex, raftAppliedIndex);
         long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes().getAsLong() / SLACK_DIVISOR);

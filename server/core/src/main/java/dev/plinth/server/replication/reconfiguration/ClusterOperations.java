@@ -9,6 +9,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.MemberChanges;
 import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -26,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Changes the membership, and transfers the leadership. For a change of the membership, this member
  * first does checks that depend on connections and progress. Then the change goes through the log.
- * When applying it, every member checks it again, but only against the member list, so that all
- * come to the same result.
+ * When applying it, every member checks it again, but only against the member list and the limit in
+ * the change itself, so that all come to the same result.
  */
 public final class ClusterOperations implements ClusterCalls {
     /** A learner can only become a voter if it has at least this fraction of the log. */
@@ -53,9 +54,10 @@ public final class ClusterOperations implements ClusterCalls {
      * The settings.
      *
      * @param isStrict whether to reject changes that might lose the quorum
+     * @param learnersMax the limit for the additions of learners that this member proposes
      * @param clock for time limits, and for the ids of new members
      */
-    public record Settings(boolean isStrict, Clock clock) {}
+    public record Settings(boolean isStrict, long learnersMax, Clock clock) {}
 
     private final ConsensusMember member;
     private final Supplier<ClusterView> cluster;
@@ -114,10 +116,44 @@ public final class ClusterOperations implements ClusterCalls {
         ClusterMember added =
                 new ClusterMember(id, /* name= */ "", urls, /* clientUrls= */ List.of(), isLearner);
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
+        String context =
+                isLearner
+                        ? MemberJson.writeLearnerAddition(added, settings.learnersMax())
+                        : MemberJson.write(added);
         return checkIfStrict(checks -> checks.checkAdd(isLearner))
-                .thenCompose(_ -> isLearner ? passed() : dependents.checkNewVoter())
-                .thenCompose(_ -> proposeChange(type, id, MemberJson.write(added)))
+                .thenCompose(_ -> isLearner ? checkRoomFor(added) : dependents.checkNewVoter())
+                .thenCompose(_ -> proposeChange(type, id, context))
                 .thenApply(members -> new AddResult(added, members));
+    }
+
+    /**
+     * Keeps an addition that exceeds the limit out of the log, where an etcd or an older Plinth
+     * with a higher limit would accept it. The refusal waits until this member has caught up,
+     * because it may not have applied the last promotion yet.
+     */
+    private CompletionStage<Void> checkRoomFor(ClusterMember learner) {
+        if (!exceedsLimit(learner)) {
+            return passed();
+        }
+        CompletableFuture<Void> caughtUp = new CompletableFuture<>();
+        member.readBarrier(
+                BarrierCallback.of(() -> caughtUp.complete(null), caughtUp::completeExceptionally));
+        return caughtUp.thenCompose(_ ->
+                exceedsLimit(learner)
+                        ? CompletableFuture.failedStage(
+                                RefusedException.of(EtcdError.TOO_MANY_LEARNERS))
+                        : passed());
+    }
+
+    /**
+     * A learner whose URL is taken does not count, so that the caller gets etcd's error for that.
+     */
+    private boolean exceedsLimit(ClusterMember learner) {
+        ClusterView view = cluster.get();
+        return view.learnerCount() >= settings.learnersMax()
+                && view.list().stream()
+                        .flatMap(other -> other.peerUrls().stream())
+                        .noneMatch(learner.peerUrls()::contains);
     }
 
     @Override
@@ -136,14 +172,16 @@ public final class ClusterOperations implements ClusterCalls {
 
     @Override
     public CompletionStage<List<ClusterMember>> update(long id, List<String> peerUrls) {
-        // An update only changes the peer URLs, so the other fields stay empty.
+        // An update only changes the peer URLs. But etcd also stores the role, and would refuse to
+        // promote a learner that an update has called a voter.
+        ClusterMember known = cluster.get().members().get(id);
         ClusterMember changed =
                 new ClusterMember(
                         id,
                         /* name= */ "",
                         peerUrls,
                         /* clientUrls= */ List.of(),
-                        /* isLearner= */ false);
+                        known != null && known.isLearner());
         return proposeChange(ConfChangeType.UPDATE_NODE, id, MemberJson.write(changed));
     }
 

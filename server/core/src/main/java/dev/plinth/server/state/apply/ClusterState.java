@@ -1,6 +1,14 @@
 package dev.plinth.server.state.apply;
 
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.membershippb.ClusterMemberAttrSetRequest;
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
+import dev.plinth.server.state.auth.AuthNames;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The cluster's attributes that log entries can change: its version, a downgrade, and the names and
@@ -25,4 +33,47 @@ public interface ClusterState {
 
     /** Stores a row that only Plinth reads. */
     void setRow(ClusterRow row);
+
+    /** What a member publishes about itself at each start. */
+    record Attributes(String name, List<String> clientUrls) {
+        /**
+         * Returns the last attributes that each member has published in some entries, by its ID.
+         *
+         * @throws IllegalStateException if no version could have written one of the entries
+         */
+        public static Map<Long, Attributes> lastIn(List<Entry> entries) {
+            Map<Long, Attributes> found = new HashMap<>();
+            EntryReader reader = new EntryReader();
+            for (Entry entry : entries) {
+                if (entry.type() != EntryType.NORMAL || entry.dataLength() == 0) {
+                    continue;
+                }
+                V2Request v2 =
+                        V2Request.find(
+                                reader, entry.dataArray(), entry.dataOffset(), entry.dataLength());
+                if (v2 instanceof V2Request.MemberAttributes set) {
+                    found.put(set.memberId(), new Attributes(set.name(), set.clientUrls()));
+                } else if (v2 == null
+                        && reader.requestField()
+                                == InternalRaftRequest.CLUSTER_MEMBER_ATTR_SET_FIELD_NUMBER) {
+                    ClusterMemberAttrSetRequest set = parse(reader, entry);
+                    found.put(
+                            set.getMemberID(),
+                            new Attributes(
+                                    AuthNames.readable(set.getMemberAttributes().getName()),
+                                    set.getMemberAttributes().getClientUrlsList()));
+                }
+            }
+            return found;
+        }
+
+        private static ClusterMemberAttrSetRequest parse(EntryReader reader, Entry entry) {
+            try {
+                return AuthNames.parse(
+                        ClusterMemberAttrSetRequest.getDefaultInstance(), reader.body());
+            } catch (InvalidProtocolBufferException e) {
+                throw new IllegalStateException("attributes in entry " + entry.index(), e);
+            }
+        }
+    }
 }

@@ -17,4 +17,21 @@ public record ClusterMember(
         peerUrls = List.copyOf(peerUrls);
         clientUrls = List.copyOf(clientUrls);
     }
+
+    /** Whether the member has started, and has told the cluster its client URLs. */
+    public boolean hasPublished() {
+        return !clientUrls.isEmpty();
+    }
+
+    ClusterMember withRole(boolean isLearner) {
+        return new ClusterMember(id, name, peerUrls, clientUrls, isLearner);
+    }
+
+    ClusterMember withPeerUrls(List<String> urls) {
+        return new ClusterMember(id, name, urls, clientUrls, isLearner);
+    }
+
+    ClusterMember withAttributes(String newName, List<String> urls) {
+        return new ClusterMember(id, newName, peerUrls, urls, isLearner);
+    }
 }

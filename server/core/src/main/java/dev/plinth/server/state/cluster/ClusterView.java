@@ -74,10 +74,15 @@ public record ClusterView(
                 downgradeTarget);
     }
 
-    /** Returns a view in which this id counts as removed. The members stay as they are. */
-    ClusterView withRemoved(long id) {
+    /** Returns a view with the members of another one. All else stays as it is. */
+    ClusterView withMembersOf(ClusterView other) {
+        return new ClusterView(other.members, removedIds, version, downgradeTarget);
+    }
+
+    /** Returns a view in which these ids count as removed too. The members stay as they are. */
+    ClusterView withRemoved(Set<Long> ids) {
         Set<Long> newRemoved = new TreeSet<>(removedIds);
-        newRemoved.add(id);
+        newRemoved.addAll(ids);
         return new ClusterView(
                 members, Collections.unmodifiableSet(newRemoved), version, downgradeTarget);
     }

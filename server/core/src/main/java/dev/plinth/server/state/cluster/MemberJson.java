@@ -8,6 +8,7 @@ import java.io.StringReader;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * The JSON form of a member, in bucket {@code members}, in configuration change entries, and in the
@@ -18,11 +19,17 @@ import java.util.List;
  * </pre>
  *
  * <p>{@code isLearner} is only present if true, {@code name} and {@code clientURLs} only if not
- * empty. A promotion adds {@code "isPromote":true}. Ids are unsigned and may exceed 2^53.
+ * empty. A promotion adds {@code "isPromote":true}, and the addition of a learner {@code
+ * "maxLearners":1}, which etcd and Plinth up to 0.5.0 neither write nor read. Ids are unsigned and
+ * may exceed 2^53.
  */
 public final class MemberJson {
-    /** The part of a configuration change entry that describes a member. */
-    public record Change(ClusterMember member, boolean isPromotion) {}
+    /**
+     * The part of a configuration change entry that describes a member.
+     *
+     * @param learnersMax the limit by which all members judge the addition of a learner
+     */
+    public record Change(ClusterMember member, boolean isPromotion, OptionalLong learnersMax) {}
 
     private MemberJson() {}
 
@@ -40,6 +47,12 @@ public final class MemberJson {
             JsonStrings.appendAsGo(out.append(",\"clientURLs\":"), member.clientUrls());
         }
         return out.append('}').toString();
+    }
+
+    /** Formats the field {@code context} of the configuration change that adds a learner. */
+    public static String writeLearnerAddition(ClusterMember learner, long learnersMax) {
+        String json = write(learner);
+        return json.substring(0, json.length() - 1) + ",\"maxLearners\":" + learnersMax + "}";
     }
 
     /** Formats the field {@code context} of the configuration change that promotes a learner. */
@@ -61,8 +74,8 @@ public final class MemberJson {
     }
 
     /**
-     * Parses a member, and the promotion flag that a configuration change may add to it. Ignores
-     * unknown fields.
+     * Parses a member, and the fields that a configuration change may add to it. Ignores unknown
+     * fields.
      *
      * @throws IllegalArgumentException if the bytes are not a member
      */
@@ -101,6 +114,7 @@ public final class MemberJson {
         List<String> clientUrls = List.of();
         boolean isLearner = false;
         boolean isPromotion = false;
+        OptionalLong learnersMax = OptionalLong.empty();
         in.beginObject();
         while (in.hasNext()) {
             String field = in.nextName();
@@ -115,12 +129,15 @@ public final class MemberJson {
                 case "clientURLs" -> clientUrls = readStrings(in);
                 case "isLearner" -> isLearner = in.nextBoolean();
                 case "isPromote" -> isPromotion = in.nextBoolean();
+                case "maxLearners" -> learnersMax = OptionalLong.of(in.nextLong());
                 default -> in.skipValue();
             }
         }
         in.endObject();
         return new Change(
-                new ClusterMember(id, name, peerUrls, clientUrls, isLearner), isPromotion);
+                new ClusterMember(id, name, peerUrls, clientUrls, isLearner),
+                isPromotion,
+                learnersMax);
     }
 
     private static List<String> readStrings(JsonReader in) throws IOException {

@@ -5,6 +5,8 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.raft.ConfChange;
+import dev.plinth.raft.ConfChangeType;
+import dev.plinth.raft.Snapshot;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.ClusterRow;
@@ -15,6 +17,7 @@ import java.io.IOException;
 import java.io.StringReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
@@ -29,26 +32,27 @@ import org.jspecify.annotations.Nullable;
 public final class Membership implements ClusterState {
     private static final byte[] VERSION_KEY = utf8("clusterVersion");
     private static final byte[] DOWNGRADE_KEY = utf8("downgrade");
-    private static final byte[] REMOVED = utf8("removed");
 
     private final long localId;
     private final long clusterId;
-    private final long learnersMax;
+    private final LearnerLimit limit;
     private final Log log;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private Backend backend;
     private volatile ClusterView view = ClusterView.EMPTY;
+    private boolean hasDisputedEntry;
+    private boolean needsSnapshot;
 
     /**
      * Creates an instance without members; {@link #load} reads them.
      *
-     * @param learnersMax maximum number of learners that can be added
+     * @param learnersMax this member's {@code --max-learners}
      */
     public Membership(Backend backend, long localId, long clusterId, long learnersMax, Log log) {
         this.backend = backend;
         this.localId = localId;
         this.clusterId = clusterId;
-        this.learnersMax = learnersMax;
+        this.limit = new LearnerLimit(localId, learnersMax);
         this.log = log;
     }
 
@@ -78,11 +82,59 @@ public final class Membership implements ClusterState {
         return clusterId;
     }
 
-    /** Switches to the members in another database, after a snapshot from the leader. */
-    public void load(Backend other) {
-        backend = other;
-        load();
+    /** Switches to the members of a leader's snapshot, and corrects its database by them. */
+    public void load(Backend received, Snapshot snapshot) {
+        backend = received;
+        correct(RaftMembers.inSnapshot(readStored(received), snapshot));
         listeners.forEach(Runnable::run);
+    }
+
+    /**
+     * Takes the members that raft has at the database's last entry. Where the database differs,
+     * this corrects it durably.
+     */
+    public void correct(RaftMembers members) {
+        ClusterView right = members.view();
+        MemberRows.correct(backend, right, logWithIds());
+        view = right;
+        members.refusedLearners().forEach(limit::rememberRefused);
+        if (members.hasDisputedAddition()) {
+            markDisputedAddition();
+        }
+    }
+
+    /** Tells a member that joins which members the cluster has now. */
+    public void setListedAtJoin(List<ClusterMember> members) {
+        limit.setListedAtJoin(members);
+    }
+
+    /**
+     * Records that etcd or an older Plinth might apply the current entry differently. From then on,
+     * this member sends new members a snapshot, so that they do not replay it.
+     */
+    public void markDisputedEntry() {
+        hasDisputedEntry = true;
+    }
+
+    /** Whether {@link #markDisputedEntry} was called. Only for the apply loop. */
+    public boolean hasDisputedEntry() {
+        return hasDisputedEntry;
+    }
+
+    /** etcd 3.5 also replays the additions since the last snapshot at each of its starts. */
+    private void markDisputedAddition() {
+        // No version limits the learners of a keyspace.
+        if (limit.learnersMax() < Long.MAX_VALUE) {
+            markDisputedEntry();
+            needsSnapshot = true;
+        }
+    }
+
+    /** Whether a snapshot has become necessary since the last call. Only for the apply loop. */
+    public boolean takeSnapshotRequest() {
+        boolean wasRequested = needsSnapshot;
+        needsSnapshot = false;
+        return wasRequested;
     }
 
     /**
@@ -142,6 +194,14 @@ public final class Membership implements ClusterState {
         return result;
     }
 
+    /** Reads all that a database says about the members. */
+    public static RaftMembers.Stored readStored(Backend backend) {
+        return new RaftMembers.Stored(
+                read(backend),
+                ConfStateJson.read(backend.get(SchemaBucket.META, MetaKeys.confState())),
+                backend.consistentIndex());
+    }
+
     private static final class ClusterViewBuilder {
         private ClusterView view = ClusterView.EMPTY;
 
@@ -159,71 +219,49 @@ public final class Membership implements ClusterState {
         }
 
         void addRemoved(byte[] key) {
-            view = view.withRemoved(MemberIds.parse(new String(key, StandardCharsets.US_ASCII)));
+            view =
+                    view.withRemoved(
+                            Set.of(MemberIds.parse(new String(key, StandardCharsets.US_ASCII))));
         }
-    }
-
-    /** Returns the reason for rejecting the change; null if it is allowed. */
-    public @Nullable RefusedException validate(ConfChange change) {
-        ClusterView current = view;
-        long id = change.nodeId();
-        if (current.removedIds().contains(id)) {
-            return RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
-        }
-        ClusterMember known = current.members().get(id);
-        return switch (change.type()) {
-            case ADD_NODE, ADD_LEARNER_NODE -> validateAdd(current, known, parseContext(change));
-            case REMOVE_NODE -> validateRemoval(current, known);
-            case UPDATE_NODE -> {
-                if (known == null) {
-                    yield RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
-                }
-                yield isAnyUrlTaken(current, id, parseContext(change).member().peerUrls())
-                        ? RefusedException.of(EtcdError.PEER_URL_EXISTS)
-                        : null;
-            }
-        };
     }
 
     /**
-     * Refuses to remove an unknown member or the last voter: without voters, raft would fail on
-     * every member. The member that accepted the request may have checked it before another removal
-     * took effect, so it is checked again here.
+     * Returns the reason for rejecting a committed change; null if it is allowed. Call this only
+     * while the apply loop applies the change's log entry.
      */
-    private static @Nullable RefusedException validateRemoval(
-            ClusterView current, @Nullable ClusterMember known) {
-        if (known == null) {
-            return RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
+    public @Nullable RefusedException validate(ConfChange change) {
+        if (change.type() == ConfChangeType.ADD_NODE && ChangeRules.context(change).isPromotion()) {
+            addIfWronglyRefused(change.nodeId());
         }
-        return current.confState().voters().equals(List.of(known.id()))
-                ? RefusedException.of(EtcdError.NOT_ENOUGH_STARTED_MEMBERS)
-                : null;
-    }
-
-    private @Nullable RefusedException validateAdd(
-            ClusterView current, @Nullable ClusterMember known, MemberJson.Change change) {
-        if (change.isPromotion()) {
-            if (known == null) {
-                return RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
+        EtcdError refusal = ChangeRules.refusal(view, change);
+        if (refusal == null
+                && ChangeRules.lacksLimit(change)
+                && !limit.admits(change.nodeId(), view)) {
+            refusal = EtcdError.TOO_MANY_LEARNERS;
+        }
+        if (refusal == EtcdError.TOO_MANY_LEARNERS) {
+            limit.rememberRefused(ChangeRules.context(change).member());
+            markDisputedAddition();
+        } else if (refusal == null && change.type() == ConfChangeType.ADD_LEARNER_NODE) {
+            if (view.learnerCount() > 0) {
+                markDisputedAddition();
             }
-            return known.isLearner() ? null : RefusedException.of(EtcdError.MEMBER_NOT_LEARNER);
+        } else if (change.type() == ConfChangeType.REMOVE_NODE) {
+            var _ = limit.takeRefused(change.nodeId());
         }
-        if (known != null) {
-            return RefusedException.of(EtcdError.MEMBER_EXISTS);
-        }
-        if (isAnyUrlTaken(current, /* exceptId= */ 0, change.member().peerUrls())) {
-            return RefusedException.of(EtcdError.PEER_URL_EXISTS);
-        }
-        return change.member().isLearner() && current.learnerCount() >= learnersMax
-                ? RefusedException.of(EtcdError.TOO_MANY_LEARNERS)
-                : null;
+        return refusal == null ? null : RefusedException.of(refusal);
     }
 
-    /** Whether any member except {@code exceptId} has one of these URLs; 0 excludes none. */
-    private static boolean isAnyUrlTaken(ClusterView current, long exceptId, List<String> urls) {
-        return current.members().values().stream()
-                .filter(member -> member.id() != exceptId)
-                .anyMatch(member -> member.peerUrls().stream().anyMatch(urls::contains));
+    /**
+     * Adds a learner that this member has refused. Call this when an entry shows that the leader
+     * has accepted it.
+     */
+    private void addIfWronglyRefused(long id) {
+        ClusterMember learner = limit.takeRefused(id);
+        if (learner != null && !view.members().containsKey(id) && !view.removedIds().contains(id)) {
+            add(learner);
+            MemberRows.putConfState(backend, view);
+        }
     }
 
     /**
@@ -234,7 +272,7 @@ public final class Membership implements ClusterState {
         long id = change.nodeId();
         switch (change.type()) {
             case ADD_NODE, ADD_LEARNER_NODE -> {
-                MemberJson.Change context = parseContext(change);
+                MemberJson.Change context = ChangeRules.context(change);
                 if (context.isPromotion()) {
                     promote(id);
                 } else {
@@ -242,12 +280,9 @@ public final class Membership implements ClusterState {
                 }
             }
             case REMOVE_NODE -> remove(id);
-            case UPDATE_NODE -> update(id, parseContext(change).member().peerUrls());
+            case UPDATE_NODE -> update(id, ChangeRules.context(change).member().peerUrls());
         }
-        backend.put(
-                SchemaBucket.META,
-                MetaKeys.confState(),
-                ConfStateJson.write(view.confState()).getBytes(StandardCharsets.US_ASCII));
+        MemberRows.putConfState(backend, view);
     }
 
     private void add(ClusterMember member) {
@@ -264,16 +299,13 @@ public final class Membership implements ClusterState {
     }
 
     private void promote(long id) {
-        ClusterMember old = requireMember(id);
-        store(
-                new ClusterMember(
-                        id, old.name(), old.peerUrls(), old.clientUrls(), /* isLearner= */ false));
+        store(requireMember(id).withRole(/* isLearner= */ false));
         logWithIds().info("promote member", "promoted-member-id", MemberIds.text(id));
     }
 
     private void update(long id, List<String> peerUrls) {
         ClusterMember old = requireMember(id);
-        store(new ClusterMember(id, old.name(), peerUrls, old.clientUrls(), old.isLearner()));
+        store(old.withPeerUrls(peerUrls));
         logWithIds()
                 .info(
                         "updated member",
@@ -288,8 +320,7 @@ public final class Membership implements ClusterState {
     private void remove(long id) {
         ClusterMember old = requireMember(id);
         view = view.withoutMember(id);
-        backend.delete(SchemaBucket.MEMBERS, utf8(MemberIds.text(id)));
-        backend.put(SchemaBucket.MEMBERS_REMOVED, utf8(MemberIds.text(id)), REMOVED);
+        MemberRows.remove(backend, id);
         listeners.forEach(Runnable::run);
         logWithIds()
                 .info(
@@ -305,6 +336,7 @@ public final class Membership implements ClusterState {
     @Override
     public void setMemberAttributes(
             long memberId, String name, List<String> clientUrls, boolean persist) {
+        addIfWronglyRefused(memberId);
         ClusterMember old = view.members().get(memberId);
         if (old == null) {
             if (view.removedIds().contains(memberId)) {
@@ -318,10 +350,11 @@ public final class Membership implements ClusterState {
             throw new IllegalStateException(
                     "attributes of member "
                             + MemberIds.text(memberId)
-                            + ", which the cluster does not know");
+                            + ", which the cluster does not know. This member may have refused its"
+                            + " addition because of --max-learners. Remove this member from the cluster,"
+                            + " and add it again with an empty data directory");
         }
-        ClusterMember member =
-                new ClusterMember(memberId, name, old.peerUrls(), clientUrls, old.isLearner());
+        ClusterMember member = old.withAttributes(name, clientUrls);
         if (persist) {
             store(member);
         } else {
@@ -378,10 +411,7 @@ public final class Membership implements ClusterState {
 
     private void store(ClusterMember member) {
         view = view.withMember(member);
-        backend.put(
-                SchemaBucket.MEMBERS,
-                utf8(MemberIds.text(member.id())),
-                MemberJson.write(member).getBytes(StandardCharsets.UTF_8));
+        MemberRows.put(backend, member);
         listeners.forEach(Runnable::run);
     }
 
@@ -391,24 +421,6 @@ public final class Membership implements ClusterState {
             throw new IllegalStateException("no member " + MemberIds.text(id));
         }
         return member;
-    }
-
-    /** Parses the JSON in the field {@code context} of a change, which describes the member. */
-    private static MemberJson.Change parseContext(ConfChange change) {
-        var bytes = change.context();
-        if (bytes == null) {
-            throw new IllegalStateException(
-                    "conf change of member " + MemberIds.text(change.nodeId()) + " has no context");
-        }
-        MemberJson.Change read = MemberJson.read(bytes.toArray());
-        if (read.member().id() != change.nodeId()) {
-            throw new IllegalStateException(
-                    "conf change of member %s has the context of member %s"
-                            .formatted(
-                                    MemberIds.text(change.nodeId()),
-                                    MemberIds.text(read.member().id())));
-        }
-        return read;
     }
 
     private static @Nullable String downgradeTarget(byte[] json) {

@@ -1,12 +1,26 @@
 package dev.plinth.server.state.cluster;
 
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import com.google.gson.stream.JsonReader;
 import dev.plinth.text.JsonStrings;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the membership as JSON of etcd's old V2 store. Snapshots must contain it for etcd 3.5,
- * which restores the members from it and exits if it is unreadable. Newer releases ignore it.
+ * Reads and writes the membership as JSON of etcd's old V2 store. Snapshots must contain it for
+ * etcd 3.5, which restores the members from it and exits if it is unreadable. Newer releases ignore
+ * it.
  *
  * <pre>
  *  /0/members/ID/raftAttributes    {"peerURLs":[…],"isLearner":true}
@@ -31,6 +45,63 @@ public final class V2Store {
         V2Store store = new V2Store();
         store.writeDocument(cluster);
         return store.out.toString();
+    }
+
+    /** Returns a store's members and removed IDs; null if it is unreadable or has no members. */
+    static @Nullable ClusterView read(byte[] store) {
+        try (JsonReader in =
+                new JsonReader(
+                        new InputStreamReader(
+                                new ByteArrayInputStream(store), StandardCharsets.UTF_8))) {
+            // The rest of the store can be large, so only /0 becomes a tree in memory.
+            for (String field : List.of("Root", "Children", "0")) {
+                in.beginObject();
+                while (!in.nextName().equals(field)) {
+                    in.skipValue();
+                }
+            }
+            Map<String, JsonElement> cluster = children(JsonParser.parseReader(in));
+            ClusterView view =
+                    ClusterView.EMPTY.withRemoved(
+                            children(cluster.get("removed_members")).keySet().stream()
+                                    .map(MemberIds::parse)
+                                    .collect(Collectors.toSet()));
+            for (var member : children(cluster.get("members")).entrySet()) {
+                view = view.withMember(readMember(member.getKey(), children(member.getValue())));
+            }
+            return view.members().isEmpty() ? null : view;
+        } catch (IOException
+                | JsonParseException
+                | IllegalStateException
+                | IllegalArgumentException _) {
+            return null;
+        }
+    }
+
+    private static ClusterMember readMember(String id, Map<String, JsonElement> parts) {
+        ClusterMember raft = readFields(parts.get("raftAttributes"));
+        ClusterMember published = readFields(parts.get("attributes"));
+        return new ClusterMember(
+                MemberIds.parse(id),
+                published.name(),
+                raft.peerUrls(),
+                published.clientUrls(),
+                raft.isLearner());
+    }
+
+    /** Parses a node whose value has some of the fields of {@link MemberJson}. */
+    private static ClusterMember readFields(@Nullable JsonElement node) {
+        String json =
+                node instanceof JsonObject found && found.get("Value") instanceof JsonPrimitive text
+                        ? text.getAsString()
+                        : "{}";
+        return MemberJson.read(json.getBytes(StandardCharsets.UTF_8)).member();
+    }
+
+    private static Map<String, JsonElement> children(@Nullable JsonElement node) {
+        return node instanceof JsonObject found && found.get("Children") instanceof JsonObject all
+                ? all.asMap()
+                : Map.of();
     }
 
     /** Writes the whole store to {@link #out}. */

@@ -21,6 +21,7 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.state.cluster.RaftMembers;
 import dev.plinth.server.state.cluster.V2Store;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
@@ -263,7 +264,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
             if (index == announced.index()) {
                 return announced;
             }
-            Snapshot newer = index > announced.index() ? describeNewer(index) : null;
+            Snapshot newer = index > announced.index() ? describeNewer(index, announced) : null;
             if (newer == null) {
                 throw new IOException("its consistent index is " + index);
             }
@@ -309,7 +310,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
          * the term of its last entry. Everything in a database is committed, so raft may start from
          * any index that a database has.
          */
-        private @Nullable Snapshot describeNewer(long index) {
+        private @Nullable Snapshot describeNewer(long index, Snapshot announced) {
             try (Backend backend =
                     Backend.open(
                             Database.open(
@@ -323,7 +324,8 @@ public final class ReceivedSnapshots implements SnapshotSink {
                 if (term == 0) {
                     return null;
                 }
-                ClusterView members = Membership.read(backend);
+                ClusterView members =
+                        RaftMembers.inNewerDatabase(Membership.readStored(backend), announced);
                 return new Snapshot(
                         Bytes.utf8(V2Store.write(members)),
                         new SnapshotMetadata(members.confState(), index, term));

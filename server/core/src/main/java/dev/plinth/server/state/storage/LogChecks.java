@@ -6,11 +6,14 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.RaftMembers;
 import dev.plinth.server.state.cluster.Versions;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -105,16 +108,24 @@ public final class LogChecks {
 
     /**
      * Throws unless the database knows the member that owns the log, as a current or a removed one.
-     * There are two exceptions: a new database knows no members yet, and a new member may not yet
-     * have applied the entry that adds it.
+     * There are three exceptions: a new database knows no members yet, a new member may not yet
+     * have applied the entry that adds it, and etcdctl 3.4 restores a database without its members.
+     *
+     * @param members the members in the database
+     * @param raftMembers those of the snapshot and the log; null if they are unknown
      */
-    public void requireKnownLogOwner(WalFiles files, OpenedLog opened, ClusterView members)
+    public void requireKnownLogOwner(
+            WalFiles files,
+            OpenedLog opened,
+            ClusterView members,
+            @Nullable RaftMembers raftMembers)
             throws StartException {
         WalMetadata metadata = opened.metadata();
         long id = metadata.memberId();
         if (!members.members().isEmpty()
                 && !members.members().containsKey(id)
                 && !members.removedIds().contains(id)
+                && !(raftMembers != null && isOldRestore(opened, members, raftMembers.view()))
                 && !files.membersUpTo(backend.consistentIndex(), opened)
                         .isDatabaseFromBeforeJoin(id, members.members().keySet())) {
             throw new StartException(
@@ -125,6 +136,24 @@ public final class LogChecks {
                                     MemberIds.text(metadata.clusterId()),
                                     database));
         }
+    }
+
+    /**
+     * Whether a restore by etcdctl 3.4 explains why the database lacks the log's owner. etcd writes
+     * the row of such a member when that member first publishes its attributes.
+     */
+    private boolean isOldRestore(OpenedLog opened, ClusterView stored, ClusterView raft) {
+        ClusterMember owner = raft.members().get(opened.metadata().memberId());
+        // Later restores also set the database's term.
+        boolean isJustRestored =
+                opened.snapshotTerm() == InitialLogFiles.TERM
+                        && backend.consistentIndex() == opened.snapshotIndex()
+                        && backend.consistentTerm() != InitialLogFiles.TERM;
+        return owner != null
+                && !owner.hasPublished()
+                && (isJustRestored
+                        || !Collections.disjoint(
+                                stored.members().keySet(), raft.members().keySet()));
     }
 
     /** If a newer release has used the directory, this one must not start. */

@@ -114,7 +114,7 @@ public final class SnapFiles implements LogTruncator.SnapshotFiles {
     @Override
     public boolean has(long term, long index) {
         try {
-            return disk.exists(folder.resolve(name(term, index) + SUFFIX));
+            return disk.exists(folder.resolve(fileName(term, index)));
         } catch (IOException e) {
             throw new UncheckedIOException("snapshot file: " + e.getMessage(), e);
         }
@@ -133,7 +133,7 @@ public final class SnapFiles implements LogTruncator.SnapshotFiles {
             String finding;
             try {
                 SnapshotFile file = SnapshotDirectory.read(disk, path);
-                String expectedName = name(file.term(), file.index()) + SUFFIX;
+                String expectedName = fileName(file.term(), file.index());
                 if (name.equals(expectedName)) {
                     continue;
                 }
@@ -153,6 +153,10 @@ public final class SnapFiles implements LogTruncator.SnapshotFiles {
             disk.rename(path, broken);
             disk.syncDirectory(folder);
         }
+    }
+
+    static String fileName(long term, long index) {
+        return name(term, index) + SUFFIX;
     }
 
     private static String name(long term, long index) {

@@ -83,7 +83,7 @@ public final class StateReplacement implements SnapshotInstaller {
         dependents.store().restore(fresh);
         dependents.alarms().recover(fresh);
         dependents.auth().recover(fresh);
-        dependents.membership().load(fresh);
+        dependents.membership().load(fresh, snapshot);
         dependents.storageVersion().reload();
         background.execute(() -> closeWhenUnused(old));
         log.info(

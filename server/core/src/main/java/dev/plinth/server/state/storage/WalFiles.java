@@ -3,11 +3,13 @@ package dev.plinth.server.state.storage;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.cluster.RaftMembers;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.Replay;
 import dev.plinth.walio.SnapshotMark;
@@ -124,6 +126,36 @@ public final class WalFiles {
         } catch (RaftDecodeException e) {
             throw DamageException.forFailedStart(
                     "failed to read WAL in " + dir.wal() + ": " + e.getMessage(), e);
+        }
+    }
+
+    /**
+     * Returns the members that raft has at the database's last entry; null if the files do not show
+     * them.
+     */
+    public @Nullable RaftMembers raftMembers(OpenedLog opened, RaftMembers.Stored stored)
+            throws StartException {
+        if (stored.index() > opened.lastIndex()) {
+            // The log has lost entries, so the database may have changes that the log lacks.
+            return null;
+        }
+        try {
+            SnapshotMark position =
+                    new SnapshotMark(
+                            opened.snapshotIndex(), opened.snapshotTerm(), /* confState= */ null);
+            // Try the snapshot's file first, because finding the mark means reading the whole log.
+            Snapshot start = LoggedSnapshot.read(disk, dir.snap(), position);
+            if (start == null) {
+                start = LoggedSnapshot.read(disk, dir.snap(), lastMark());
+            }
+            List<Entry> applied =
+                    opened.entries().subList(0, (int) (stored.index() - opened.snapshotIndex()));
+            return start == null ? null : RaftMembers.after(stored, start, applied);
+        } catch (IOException | RaftDecodeException e) {
+            throw DamageException.forFailedStart(
+                    "cannot read the members from %s and %s: %s"
+                            .formatted(dir.snap(), dir.wal(), e.getMessage()),
+                    e);
         }
     }
 

@@ -121,8 +121,7 @@ final class StateReplacementTest {
                     .install(
                             new Snapshot(
                                     Bytes.EMPTY,
-                                    new SnapshotMetadata(
-                                            ConfState.of(List.of(1L), List.of()), INDEX, TERM)));
+                                    new SnapshotMetadata(ConfState.EMPTY, INDEX, TERM)));
             assertThat(disk.openFileCount())
                     .as("both databases, and the old checksums")
                     .isEqualTo(3);
