@@ -75,6 +75,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                 .describe(
                         """
                         Examines members, leader, alarms, disks, slow calls, quota, compaction, peers, clocks, certificates, versions, backup and keyspaces.
+                        It compares the members' voters, and the hashes of their keys.
                         It also says whether the way back to etcd is open, and what closes it. That does not change the exit code.
                         The exit code is 0 if all is well, 1 for warnings, 2 for errors, and 3 if no member could be examined.
                         """)
@@ -83,6 +84,9 @@ record InsightCommands(CtlContext context) implements Command.Action {
                         Flag.bool(
                                 "slow-calls",
                                 "print only the causes of each member's slowest 1 % of reads and writes"),
+                        Flag.bool(
+                                "skip-hashes",
+                                "do not compare the keys, for which each member reads its whole database"),
                         Flag.duration(
                                 "since",
                                 "5m",

@@ -14,7 +14,9 @@ import dev.plinth.server.diagnostics.latency.SlowCallReport;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -34,6 +37,9 @@ public final class Doctor {
     private static final int EXIT_WARNINGS = 1;
     private static final int EXIT_ERRORS = 2;
     private static final int EXIT_UNKNOWN = 3;
+
+    /** How long members that differ get to catch up, before they are compared again. */
+    private static final long PAUSE_NANOS = 700_000_000;
 
     private final ParsedFlags flags;
     private final Console console;
@@ -113,13 +119,57 @@ public final class Doctor {
             }
             return;
         }
-        ClusterFindings findings =
-                ClusterFindings.of(members, findingsByMemberId, unexaminedWarnings(members));
+        List<Diagnosis> outsideFindings = unexaminedWarnings(members);
+        if (MemberRequests.keyspace(flags).isEmpty()) {
+            outsideFindings.addAll(compareMembers(members));
+        }
+        ClusterFindings findings = ClusterFindings.of(members, findingsByMemberId, outsideFindings);
         console.print(
                 layout == ResultFormat.JSON ? ResultFormat.json(findings) + "\n" : findings.text());
         if (findings.level().compareTo(Severity.WARNING) >= 0) {
             throw ToolFailure.silent(
                     findings.level() == Severity.ERROR ? EXIT_ERRORS : EXIT_WARNINGS);
+        }
+    }
+
+    /** Compares the voters and the keys of the examined members. */
+    private List<Diagnosis> compareMembers(List<Member> members) {
+        if (members.isEmpty()) {
+            return List.of(
+                    Diagnosis.of(
+                            Severity.NOTE,
+                            "members",
+                            "each examined member is a learner, and does not list the others",
+                            "Name the client URLs of all members in --endpoints."));
+        }
+        if (findingsByMemberId.size() < 2) {
+            return List.of();
+        }
+        Map<String, AgreementCalls> calls = new LinkedHashMap<>();
+        try {
+            for (EndpointFindings result : resultsByAddress.values()) {
+                MemberFindings found = result.memberFindings();
+                if (found != null && !calls.containsKey(found.member())) {
+                    connect(result.endpoint(), found, calls);
+                }
+            }
+            return new Agreement(
+                            Map.copyOf(calls),
+                            id -> ClusterFindings.memberName(id, members),
+                            () -> LockSupport.parkNanos(PAUSE_NANOS))
+                    .examine(!flags.isOn("skip-hashes"));
+        } finally {
+            calls.values().forEach(each -> each.client().close());
+        }
+    }
+
+    private void connect(
+            String endpoint, MemberFindings member, Map<String, AgreementCalls> calls) {
+        try {
+            EtcdClient client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
+            calls.put(member.member(), new AgreementCalls(client, flags, member.isReplica()));
+        } catch (CallFailure _) {
+            // The member has stopped since it was examined. The others are still compared.
         }
     }
 

@@ -176,8 +176,7 @@ record EndpointFindings(
         }
     }
 
-    private static List<Member> fetchMembers(EtcdClient client, ParsedFlags flags)
-            throws CallFailure {
+    static List<Member> fetchMembers(EtcdClient client, ParsedFlags flags) throws CallFailure {
         return client.call(
                         ClusterGrpc.getMemberListMethod(),
                         MemberListRequest.getDefaultInstance(),

@@ -146,7 +146,7 @@ record WayBack(
             obstacles.add(
                     obstacle(
                             "allows one learner, and the cluster has " + learners,
-                            "promote or remove the others. Then restart each member once with --snapshot-count=1, or etcd forgets some members."));
+                            "promote or remove the others. Upgrade members that run Plinth 0.5.0 or older, or etcd forgets some members."));
         }
     }
 
