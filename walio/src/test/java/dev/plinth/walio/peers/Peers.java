@@ -37,6 +37,12 @@ public final class Peers {
         return program("etcdutl");
     }
 
+    /** A program of etcd 3.4.23 or 3.5.16. */
+    public static Path ofOldEtcd(String version, String name) {
+        return program(
+                "../etcd-" + version + "/usr/bin/" + name, ".ci/get-peers.sh DIR --old-etcd");
+    }
+
     /** A program of etcd 3.7, if somebody has put it into {@code $PLINTH_PEERS/v3.7/bin}. */
     public static Optional<Path> of37(String name) {
         return Optional.ofNullable(System.getenv(VARIABLE))
