@@ -130,10 +130,7 @@ public final class ConnectedMember {
                         transport,
                         new ForwardedPromotions(localMember, peers.dialer(), timeoutNanos, clock),
                         new PromotionMetrics(context.metrics()),
-                        new ClusterOperations.Settings(
-                                config.cluster().isStrictReconfig(),
-                                config.cluster().learnersMax(),
-                                clock));
+                        new ClusterOperations.Settings(config.cluster().isStrictReconfig(), clock));
         RemoteCluster remoteForUpgrades = new RemoteCluster(new PeerHttp(peers.dialer()));
         ClusterActions cluster =
                 new ClusterActions(

@@ -401,8 +401,7 @@ public final class WholeMember {
                                 CompletableFuture.failedStage(
                                         RefusedException.of(EtcdError.NOT_LEADER)),
                         new PromotionMetrics(metrics),
-                        new ClusterOperations.Settings(
-                                false, config.cluster().learnersMax(), clock));
+                        new ClusterOperations.Settings(false, clock));
         WholeMember made =
                 new WholeMember(
                         rules, parts, engine, core.consensus(), transport, leases, cluster, timers);

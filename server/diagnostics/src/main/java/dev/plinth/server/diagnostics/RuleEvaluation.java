@@ -26,7 +26,6 @@ public final class RuleEvaluation {
     public static final List<String> TOPICS =
             List.of(
                     "members",
-                    "agreement",
                     "leader",
                     "alarms",
                     "disk",

@@ -40,15 +40,14 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
      * Combines what the members have found, and adds what no member can see alone.
      *
      * @param examined the findings of each examined member, by its ID
-     * @param outsideFindings findings about endpoints that could not be examined, and about
-     *     differences between the members
+     * @param unexaminedWarnings findings about endpoints that could not be examined
      */
     static ClusterFindings of(
             List<Member> members,
             Map<String, MemberFindings> examined,
-            List<Diagnosis> outsideFindings) {
+            List<Diagnosis> unexaminedWarnings) {
         Map<Diagnosis, List<String>> membersByFinding = new LinkedHashMap<>();
-        for (Diagnosis finding : clusterWideFindings(members, examined, outsideFindings)) {
+        for (Diagnosis finding : clusterWideFindings(members, examined, unexaminedWarnings)) {
             membersByFinding.put(finding, new ArrayList<>());
         }
         examined.forEach((id, memberFindings) -> {
@@ -109,8 +108,8 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
     private static List<Diagnosis> clusterWideFindings(
             List<Member> members,
             Map<String, MemberFindings> examined,
-            List<Diagnosis> outsideFindings) {
-        List<Diagnosis> findings = new ArrayList<>(outsideFindings);
+            List<Diagnosis> unexaminedWarnings) {
+        List<Diagnosis> findings = new ArrayList<>(unexaminedWarnings);
         findings.addAll(BackupFindings.of(members, examined));
         long voters = members.stream().filter(member -> !member.getIsLearner()).count();
         if (voters > 0 && voters % 2 == 0) {
@@ -132,7 +131,7 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
                                 Severity.NOTE,
                                 "members",
                                 memberName(MemberIds.text(member.getID()), members)
-                                        + " is a learner, and not a replica",
+                                        + " is a learner",
                                 "If it is meant to vote: plinth ctl member promote "
                                         + MemberIds.text(member.getID())));
             }

@@ -283,6 +283,11 @@ public final class ConsensusMember implements LocalMember {
         return membership.view().list();
     }
 
+    /** The limit for the additions of learners that this member proposes. */
+    public long learnersMax() {
+        return membership.learnersMax();
+    }
+
     @Override
     public long nextRequestId() {
         return ids.next();

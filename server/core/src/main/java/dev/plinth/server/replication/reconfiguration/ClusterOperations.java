@@ -54,10 +54,9 @@ public final class ClusterOperations implements ClusterCalls {
      * The settings.
      *
      * @param isStrict whether to reject changes that might lose the quorum
-     * @param learnersMax the limit for the additions of learners that this member proposes
      * @param clock for time limits, and for the ids of new members
      */
-    public record Settings(boolean isStrict, long learnersMax, Clock clock) {}
+    public record Settings(boolean isStrict, Clock clock) {}
 
     private final ConsensusMember member;
     private final Supplier<ClusterView> cluster;
@@ -118,7 +117,7 @@ public final class ClusterOperations implements ClusterCalls {
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
         String context =
                 isLearner
-                        ? MemberJson.writeLearnerAddition(added, settings.learnersMax())
+                        ? MemberJson.writeLearnerAddition(added, member.learnersMax())
                         : MemberJson.write(added);
         return checkIfStrict(checks -> checks.checkAdd(isLearner))
                 .thenCompose(_ -> isLearner ? checkRoomFor(added) : dependents.checkNewVoter())
@@ -150,7 +149,7 @@ public final class ClusterOperations implements ClusterCalls {
      */
     private boolean exceedsLimit(ClusterMember learner) {
         ClusterView view = cluster.get();
-        return view.learnerCount() >= settings.learnersMax()
+        return view.learnerCount() >= member.learnersMax()
                 && view.list().stream()
                         .flatMap(other -> other.peerUrls().stream())
                         .noneMatch(learner.peerUrls()::contains);

@@ -69,6 +69,11 @@ public final class Membership implements ClusterState {
         listeners.add(listener);
     }
 
+    /** This member's {@code --max-learners}. */
+    public long learnersMax() {
+        return limit.learnersMax();
+    }
+
     public long localId() {
         return localId;
     }
