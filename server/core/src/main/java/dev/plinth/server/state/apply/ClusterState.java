@@ -34,6 +34,12 @@ public interface ClusterState {
     /** Stores a row that only Plinth reads. */
     void setRow(ClusterRow row);
 
+    /**
+     * Records that another program might apply the current entry differently, so that no new member
+     * should replay it. Without members, there is nothing to do.
+     */
+    default void markDisputedEntry() {}
+
     /** What a member publishes about itself at each start. */
     record Attributes(String name, List<String> clientUrls) {
         /**

@@ -117,6 +117,7 @@ public final class Membership implements ClusterState {
      * Records that etcd or an older Plinth might apply the current entry differently. From then on,
      * this member sends new members a snapshot, so that they do not replay it.
      */
+    @Override
     public void markDisputedEntry() {
         hasDisputedEntry = true;
     }
