@@ -87,7 +87,7 @@ class SteppedFlushTest {
         Backend backend = member.backend();
         State before = State.of(member);
         applyLargeEntry(member);
-        disk.faults().fail(CallKind.WRITE, nth, Errno.ENOSPC);
+        disk.faults().fail(CallKind.WRITE, nth, Errno.EIO);
         try {
             backend.flush();
             disk.faults().forgetPlans();

@@ -1,9 +1,11 @@
 package dev.plinth.pagestore;
 
+import dev.plinth.pagestore.error.DatabaseException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -13,10 +15,12 @@ import org.jspecify.annotations.Nullable;
  * sync. The first call of a batch waits for others, until the batch is full or a time limit has
  * passed. Then it runs all changes in order of arrival.
  *
- * <p>If a change throws, the transaction rolls back. The other changes run again without it. The
- * caller of the failed change then runs it in a separate transaction, and gets the error if it
- * fails again. So a change may run several times, and must have no effects outside the transaction.
- * If the commit fails, all callers get the error.
+ * <p>If a change throws, the transaction rolls back. The other changes run again without it, in
+ * several transactions if further ones throw. The caller of the failed change runs it in a separate
+ * transaction, and gets the error if it fails again. So a change may run several times, and must
+ * have no effects outside the transaction. If a commit fails, all its callers get the error. But if
+ * it lacks space, each change is tried separately, so that deletions succeed. If an {@link
+ * WriteTransaction#onCommit} action throws, only its own caller gets the exception.
  *
  * <p>Any thread may call it.
  */
@@ -39,10 +43,18 @@ public final class Batcher {
 
     private record Call(Consumer<WriteTransaction> change, CompletableFuture<Outcome> outcome) {}
 
-    /** How a call ended within its batch. */
-    private enum Outcome {
-        COMMITTED,
-        RUN_ALONE
+    /**
+     * How a call ended within its batch.
+     *
+     * @param thrown what its caller must throw; null for nothing
+     */
+    private record Outcome(boolean mustRunAlone, @Nullable Throwable thrown) {
+        static final Outcome COMMITTED = new Outcome(/* mustRunAlone= */ false, /* thrown= */ null);
+        static final Outcome RUN_ALONE = new Outcome(/* mustRunAlone= */ true, /* thrown= */ null);
+
+        static Outcome throwing(Throwable thrown) {
+            return new Outcome(/* mustRunAlone= */ false, thrown);
+        }
     }
 
     /**
@@ -64,13 +76,12 @@ public final class Batcher {
 
     /** Runs a change together with those of other threads. Returns when it is committed. */
     public void update(Consumer<WriteTransaction> change) {
-        if (callsMax <= 0) {
+        // A thread with an open write transaction would wait for a batch that waits for it. The
+        // database reports that mistake.
+        if (callsMax <= 0 || database.isWritingOnThisThread()) {
             database.update(change);
             return;
         }
-        // Throw if this thread is inside Database.update: it could wait for a batch that waits for
-        // this thread.
-        database.requireOutsideUpdate();
         Call call = new Call(change, new CompletableFuture<>());
         Batch batch;
         boolean isFirstCall;
@@ -89,8 +100,11 @@ public final class Batcher {
             batch.full.completeOnTimeout(false, delayNanosMax, TimeUnit.NANOSECONDS).join();
             run(closeBatch(batch));
         }
-        if (await(call) == Outcome.RUN_ALONE) {
+        Outcome outcome = call.outcome.join();
+        if (outcome.mustRunAlone) {
             database.update(change);
+        } else if (outcome.thrown != null) {
+            Batcher.<RuntimeException>rethrow(outcome.thrown);
         }
     }
 
@@ -102,44 +116,65 @@ public final class Batcher {
         return batch.calls;
     }
 
-    private static Outcome await(Call call) {
-        try {
-            return call.outcome.join();
-        } catch (CompletionException e) {
-            if (e.getCause() instanceof RuntimeException cause) {
-                throw cause;
-            }
-            if (e.getCause() instanceof Error cause) {
-                throw cause;
-            }
-            throw e;
-        }
+    /** Throws any exception as it is. Code in other JVM languages can throw checked ones. */
+    @SuppressWarnings("unchecked")
+    private static <T extends Throwable> void rethrow(Throwable thrown) throws T {
+        throw (T) thrown;
     }
 
     /** Commits all changes that do not throw, and tells each caller how its change ended. */
     private void run(List<Call> calls) {
-        List<Call> remaining = new ArrayList<>(calls);
-        while (!remaining.isEmpty()) {
-            int[] successCount = {0};
-            try {
-                database.update(transaction -> {
-                    for (Call call : remaining) {
-                        call.change.accept(transaction);
-                        successCount[0]++;
-                    }
-                });
-            } catch (RuntimeException | Error e) {
-                if (successCount[0] == remaining.size()) {
-                    // No change failed, so the commit did.
-                    remaining.forEach(call -> call.outcome.completeExceptionally(e));
-                    return;
-                }
-                // The change after the successful ones has thrown. Retry the batch without it.
-                remaining.remove(successCount[0]).outcome.complete(Outcome.RUN_ALONE);
+        Deque<List<Call>> groups = new ArrayDeque<>(List.of(calls));
+        while (!groups.isEmpty()) {
+            List<Call> group = groups.pop();
+            if (group.isEmpty()) {
                 continue;
             }
-            remaining.forEach(call -> call.outcome.complete(Outcome.COMMITTED));
-            return;
+            // For each change that has returned, its actions for after the commit.
+            List<List<Runnable>> actions = new ArrayList<>();
+            try {
+                database.update(transaction -> {
+                    for (Call call : group) {
+                        call.change.accept(transaction);
+                        actions.add(transaction.takeCommitActions());
+                    }
+                });
+            } catch (Throwable e) {
+                int failed = actions.size();
+                if (failed < group.size()) {
+                    group.get(failed).outcome.complete(Outcome.RUN_ALONE);
+                    if (group.size() == calls.size()) {
+                        List<Call> others = new ArrayList<>(group);
+                        others.remove(failed);
+                        groups.push(others);
+                    } else {
+                        // Otherwise, each further failure would repeat all changes before it.
+                        groups.push(group.subList(failed + 1, group.size()));
+                        groups.push(group.subList(0, failed));
+                    }
+                } else {
+                    Outcome outcome = isLackOfSpace(e) ? Outcome.RUN_ALONE : Outcome.throwing(e);
+                    group.forEach(call -> call.outcome.complete(outcome));
+                }
+                continue;
+            }
+            for (int i = 0; i < group.size(); i++) {
+                group.get(i).outcome.complete(runAfterCommit(actions.get(i)));
+            }
+        }
+    }
+
+    private boolean isLackOfSpace(Throwable thrown) {
+        return thrown instanceof DatabaseException.Full
+                || (thrown instanceof DatabaseException.Failed && database.acceptsWrites());
+    }
+
+    private static Outcome runAfterCommit(List<Runnable> actions) {
+        try {
+            WriteTransaction.runAll(actions);
+            return Outcome.COMMITTED;
+        } catch (Throwable e) {
+            return Outcome.throwing(e);
         }
     }
 }

@@ -24,6 +24,11 @@ import org.jspecify.annotations.Nullable;
  * <p>A bucket copies the keys and values passed to it. The segments it returns are valid until the
  * transaction ends. In a write transaction, they also become invalid with the next change of the
  * bucket.
+ *
+ * <p>The object follows its bucket through a {@linkplain #moveBucket move}. After the end of the
+ * transaction, reads and changes throw {@link DatabaseException.TransactionClosed}. Once the
+ * bucket, or one that contains it, is deleted, they throw {@link DatabaseException.BucketNotFound},
+ * even if a new bucket has the same name.
  */
 public final class Bucket {
     /** Maximum length of a key or a bucket name in bytes. */
@@ -52,6 +57,19 @@ public final class Bucket {
     /** The transaction that this bucket belongs to. */
     public Transaction transaction() {
         return transaction;
+    }
+
+    /**
+     * Throws unless this object can still be used.
+     *
+     * @throws DatabaseException.TransactionClosed if the transaction has ended
+     * @throws DatabaseException.BucketNotFound if the bucket has been deleted
+     */
+    public void requireValid() {
+        transaction.requireOpen();
+        if (tree.isDeleted()) {
+            throw new DatabaseException.BucketNotFound();
+        }
     }
 
     // ---------------------------------------------------------------- reading
@@ -84,7 +102,7 @@ public final class Bucket {
     }
 
     private @Nullable MemorySegment get(byte[] key, int keyLength) {
-        transaction.requireOpen();
+        requireValid();
         if (!tree.isWritable()) {
             long element = tree.findElement(key, keyLength);
             if (element == TreeSearch.NOT_FOUND) {
@@ -138,12 +156,12 @@ public final class Bucket {
 
     /** Whether a key can be treated as missing without a copy, which might not fit an array. */
     private boolean isTooLongToExist(MemorySegment key) {
-        transaction.requireOpen();
+        requireValid();
         return key.byteSize() > KEY_BYTES_MAX;
     }
 
     private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
-        transaction.requireOpen();
+        requireValid();
         if (!tree.isWritable()) {
             LongConsumer pageListener = used == null ? null : used.listenerFor(this);
             long element =
@@ -160,20 +178,24 @@ public final class Bucket {
             if (LeafPage.isBucket(map, element)) {
                 return false;
             }
-            view.set(map, LeafPage.valueOffset(map, element), LeafPage.valueSize(map, element));
+            view.set(
+                    transaction,
+                    map,
+                    LeafPage.valueOffset(map, element),
+                    LeafPage.valueSize(map, element));
             return true;
         }
         Entry entry = tree.find(key, keyLength);
         if (entry == null || entry.isBucket()) {
             return false;
         }
-        view.set(entry.segment(), entry.valueOffset(), entry.valueSize());
+        view.set(transaction, entry.segment(), entry.valueOffset(), entry.valueSize());
         return true;
     }
 
     /** Creates a cursor for the calling thread. It has no position yet. */
     public Cursor cursor() {
-        transaction.requireOpen();
+        requireValid();
         return new Cursor(this, /* window= */ null, /* usedPages= */ null);
     }
 
@@ -182,13 +204,13 @@ public final class Bucket {
      * verify their checksums after copying from them.
      */
     public Cursor cursor(UsedPages used) {
-        transaction.requireOpen();
+        requireValid();
         return new Cursor(this, /* window= */ null, used);
     }
 
     /** The nested bucket with this name, or null if there is none. */
     public @Nullable Bucket bucket(byte[] name) {
-        transaction.requireOpen();
+        requireValid();
         if (!tree.isWritable()) {
             BucketTree child = tree.openChild(name);
             return child == null ? null : new Bucket(transaction, child);
@@ -209,13 +231,13 @@ public final class Bucket {
 
     /** A number stored with the bucket, initially 0. Unsigned. */
     public long sequence() {
-        transaction.requireOpen();
+        requireValid();
         return tree.sequence();
     }
 
     /** Size and shape of the bucket as of the last commit. Reads all of its pages. */
     public BucketStats stats() {
-        transaction.requireOpen();
+        requireValid();
         return BucketStatsCollector.of(transaction.pages(), tree);
     }
 
@@ -292,6 +314,18 @@ public final class Bucket {
         tree.delete(key, keyLength);
     }
 
+    /** Deletes all values. The nested buckets and the sequence stay. */
+    public void clear() {
+        requireWritable();
+        Cursor cursor = cursor();
+        // Deleting from the end of a leaf moves no other elements.
+        for (boolean more = cursor.last(); more; more = cursor.previous()) {
+            if (!cursor.isBucket()) {
+                cursor.delete();
+            }
+        }
+    }
+
     /** Creates a nested bucket. Fails if it exists. */
     public Bucket createBucket(byte[] name) {
         requireWritable();
@@ -321,11 +355,19 @@ public final class Bucket {
         }
     }
 
-    /** Deletes a nested bucket with all its content. */
+    /**
+     * Deletes a nested bucket with all its content. If this fails halfway, because a page is
+     * damaged, the transaction can no longer be committed.
+     */
     public void deleteBucket(byte[] name) {
         WriteTransaction writer = requireWritable();
         requireBucket(name);
-        tree.deleteChild(name, writer.pageSink());
+        try {
+            tree.deleteChild(name, writer.pageSink());
+        } catch (Throwable e) {
+            writer.forbidCommit(e); // it would free pages that the tree still has
+            throw e;
+        }
         children.remove(name);
     }
 
@@ -346,6 +388,7 @@ public final class Bucket {
         if (target.transaction != transaction) {
             throw new DatabaseException.DifferentDatabases();
         }
+        target.requireValid();
         requireBucket(name);
         if (target == this) {
             throw new DatabaseException.SameBuckets();
@@ -356,31 +399,15 @@ public final class Bucket {
             case MISSING -> {}
         }
         Bucket moved = bucket(name);
-        // "moved" is never null after requireBucket. A target inside the moved bucket gets the same
-        // error as a move to the same bucket.
-        if (moved == null || target.isWithin(moved)) {
+        // "moved" is never null after requireBucket. A target inside the moved bucket would
+        // disconnect it from the root, and gets the same error as a move to the same bucket.
+        if (moved == null || target.tree.isWithin(moved.tree)) {
             throw new DatabaseException.SameBuckets();
         }
         BucketTree movedTree = tree.detachChild(name);
         children.remove(name);
         target.tree.attachChild(name, movedTree);
         target.children.put(name.clone(), moved);
-    }
-
-    /**
-     * Whether this bucket is the other one or inside it. Moving a bucket into itself would
-     * disconnect it from the root.
-     */
-    private boolean isWithin(Bucket other) {
-        if (other == this) {
-            return true;
-        }
-        for (Bucket child : other.children.values()) {
-            if (isWithin(child)) {
-                return true;
-            }
-        }
-        return false;
     }
 
     /** Sets the number that {@link #sequence} returns. */
@@ -414,7 +441,7 @@ public final class Bucket {
      * each change calls this first.
      */
     private WriteTransaction requireWritable() {
-        transaction.requireOpen();
+        requireValid();
         if (transaction instanceof WriteTransaction writer) {
             return writer;
         }

@@ -4,8 +4,13 @@ import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
+import dev.plinth.pagestore.tree.BucketPath;
 import dev.plinth.pagestore.tree.BucketTree;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
 
 /**
  * Computes the {@link BucketStats} of a bucket by walking its committed pages. Like bbolt, it takes
@@ -16,18 +21,16 @@ import java.lang.foreign.MemorySegment;
 final class BucketStatsCollector {
     private static final long VISITS_PER_PAGE_MAX = 4;
     private static final long VISITS_MIN = 1024;
+    private static final byte[] NO_NAME = {};
 
     private final Pages pages;
     private final MemorySegment mappedFile;
 
-    /** Whether the bucket is stored inside its parent's page. */
-    private final boolean inline;
+    /** The buckets that are not measured yet. They nest too deep for the thread's stack. */
+    private final Deque<Nested> waiting = new ArrayDeque<>();
 
-    /**
-     * How many more pages the walk may visit. It is an array of one element, so that the collectors
-     * of all nested buckets share the count.
-     */
-    private final long[] visitsLeft;
+    /** How many more pages the walk may visit. */
+    private long visitsLeft;
 
     private long branchPages;
     private long branchOverflowPages;
@@ -38,62 +41,78 @@ final class BucketStatsCollector {
     private long inlineUsedBytes;
     private long keys;
     private int depth;
-    private BucketStats nestedStats = BucketStats.NONE;
+    private long buckets;
+    private long inlineBuckets;
 
-    private BucketStatsCollector(Pages pages, boolean inline, long[] visitsLeft) {
+    /** The levels of the current bucket's tree. */
+    private int levels;
+
+    /** A bucket, with the levels of all trees that enclose it. */
+    private record Nested(BucketTree tree, BucketPath path, int levelsAbove) {}
+
+    private BucketStatsCollector(Pages pages) {
         this.pages = pages;
         this.mappedFile = pages.map();
-        this.inline = inline;
-        this.visitsLeft = visitsLeft;
+        this.visitsLeft = VISITS_MIN + VISITS_PER_PAGE_MAX * pages.readableEnd();
     }
 
     static BucketStats of(Pages pages, BucketTree tree) {
-        long visits = VISITS_MIN + VISITS_PER_PAGE_MAX * pages.readableEnd();
-        return of(pages, tree, /* nesting= */ 0, new long[] {visits});
+        return new BucketStatsCollector(pages).collect(tree);
     }
 
-    private static BucketStats of(Pages pages, BucketTree tree, int nesting, long[] visitsLeft) {
-        BucketStatsCollector collector =
-                new BucketStatsCollector(pages, tree.isInline(), visitsLeft);
-        if (tree.isInline()) {
-            collector.visitLeaf(tree.committedRootOffset(), nesting);
-            collector.depth = 1;
-        } else {
-            collector.visitPage(tree.rootPage(), /* level= */ 0, nesting);
+    private BucketStats collect(BucketTree top) {
+        waiting.push(new Nested(top, BucketPath.TOP, /* levelsAbove= */ 0));
+        while (!waiting.isEmpty()) {
+            visitBucket(waiting.pop());
         }
         long pageSize = pages.pageSize();
-        BucketStats own =
-                new BucketStats(
-                        collector.branchPages,
-                        collector.branchOverflowPages,
-                        collector.leafPages,
-                        collector.leafOverflowPages,
-                        collector.keys,
-                        collector.depth + collector.nestedStats.depth(),
-                        (collector.branchPages + collector.branchOverflowPages) * pageSize,
-                        collector.branchUsedBytes,
-                        (collector.leafPages + collector.leafOverflowPages) * pageSize,
-                        collector.leafUsedBytes,
-                        /* buckets= */ 1,
-                        /* inlineBuckets= */ tree.isInline() ? 1 : 0,
-                        collector.inlineUsedBytes);
-        return own.plus(collector.nestedStats);
+        return new BucketStats(
+                branchPages,
+                branchOverflowPages,
+                leafPages,
+                leafOverflowPages,
+                keys,
+                depth,
+                (branchPages + branchOverflowPages) * pageSize,
+                branchUsedBytes,
+                (leafPages + leafOverflowPages) * pageSize,
+                leafUsedBytes,
+                buckets,
+                inlineBuckets,
+                inlineUsedBytes);
+    }
+
+    private void visitBucket(Nested bucket) {
+        List<BucketTree> children = new ArrayList<>();
+        buckets++;
+        levels = 1;
+        if (bucket.tree.isInline()) {
+            inlineBuckets++;
+            inlineUsedBytes += countLeaf(bucket.tree.committedRootOffset());
+        } else {
+            visitPage(bucket.tree.rootPage(), /* level= */ 0, children);
+        }
+        depth = Math.max(depth, bucket.levelsAbove + levels);
+        for (BucketTree child : children.reversed()) {
+            BucketPath path = bucket.path.child(NO_NAME, child.rootPage(), pages);
+            waiting.push(new Nested(child, path, bucket.levelsAbove + levels));
+        }
     }
 
     /**
-     * Adds a page and everything below it to the counts.
+     * Adds a page and the rest of its tree below it to the counts.
      *
      * @param level how far the page is below the root of its bucket
-     * @param nesting how far its bucket is nested in the one that is measured
+     * @param children receives the nested buckets
      */
-    private void visitPage(long page, int level, int nesting) {
-        if (level > Pages.DEPTH_MAX || nesting > Pages.NESTED_DEPTH_MAX) {
+    private void visitPage(long page, int level, List<BucketTree> children) {
+        if (level > Pages.DEPTH_MAX) {
             throw pages.corrupted(page, "tree too deep: a cycle of pages");
         }
-        if (visitsLeft[0]-- == 0) {
+        if (visitsLeft-- == 0) {
             throw pages.corrupted(page, "the tree leads to more pages than the file has");
         }
-        depth = Math.max(depth, level + 1);
+        levels = Math.max(levels, level + 1);
         int flags = PageHeader.flags(mappedFile, pages.validateRunHeader(page));
         if (flags == PageHeader.META || flags == PageHeader.FREELIST) {
             // The consistency check reports this damage. There are no keys to measure here.
@@ -101,13 +120,13 @@ final class BucketStatsCollector {
         }
         long offset = pages.locate(page);
         if (flags == PageHeader.LEAF) {
-            visitLeaf(offset, nesting);
+            visitLeaf(offset, children);
         } else {
-            visitBranch(offset, level, nesting);
+            visitBranch(offset, level, children);
         }
     }
 
-    private void visitBranch(long offset, int level, int nesting) {
+    private void visitBranch(long offset, int level, List<BucketTree> children) {
         int count = PageHeader.count(mappedFile, offset);
         long last = BranchPage.element(offset, count - 1);
         branchPages++;
@@ -120,11 +139,12 @@ final class BucketStatsCollector {
             visitPage(
                     BranchPage.child(mappedFile, BranchPage.element(offset, i)),
                     level + 1,
-                    nesting);
+                    children);
         }
     }
 
-    private void visitLeaf(long offset, int nesting) {
+    /** Counts the keys of a leaf, and returns its used bytes. */
+    private long countLeaf(long offset) {
         int count = PageHeader.count(mappedFile, offset);
         keys += count;
         long used = PageHeader.SIZE;
@@ -135,12 +155,13 @@ final class BucketStatsCollector {
                             + LeafPage.valueSize(mappedFile, last)
                             - offset;
         }
-        if (inline) {
-            inlineUsedBytes += used;
-            return;
-        }
+        return used;
+    }
+
+    private void visitLeaf(long offset, List<BucketTree> children) {
+        int count = PageHeader.count(mappedFile, offset);
         leafPages++;
-        leafUsedBytes += used;
+        leafUsedBytes += countLeaf(offset);
         leafOverflowPages += PageHeader.overflow(mappedFile, offset);
         for (int i = 0; i < count; i++) {
             long element = LeafPage.element(offset, i);
@@ -152,7 +173,7 @@ final class BucketStatsCollector {
                                 offset / pages.pageSize(),
                                 LeafPage.valueOffset(mappedFile, element),
                                 LeafPage.valueSize(mappedFile, element));
-                nestedStats = nestedStats.plus(of(pages, child, nesting + 1, visitsLeft));
+                children.add(child);
             }
         }
     }

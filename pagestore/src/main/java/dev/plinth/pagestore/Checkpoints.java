@@ -72,6 +72,9 @@ final class Checkpoints {
      */
     private volatile @Nullable DurableState durable;
 
+    /** Whether the database was closed with commits that are not durable. */
+    private boolean hasLostCommits;
+
     private static final class DurableState {
         final CommittedState state;
         final long metaTxid;
@@ -102,6 +105,12 @@ final class Checkpoints {
      */
     @Nullable Object durableStateToken() {
         return durable;
+    }
+
+    /** Whether a state needs no checkpoint. */
+    boolean isDurable(CommittedState state) {
+        DurableState current = durable;
+        return current == null || current.state.txid() == state.txid();
     }
 
     /**
@@ -161,6 +170,9 @@ final class Checkpoints {
         try {
             DurableState last = durable;
             if (last == null) {
+                if (hasLostCommits) {
+                    database.requireNoFailure();
+                }
                 CommittedState current = database.state();
                 return new Checkpoint(
                         current.txid(), current.txid(), /* advanced= */ false, /* syncNanos= */ 0);
@@ -178,17 +190,20 @@ final class Checkpoints {
     }
 
     /**
-     * Runs several commits while checkpoints wait. If they throw, the database accepts no more
-     * writes, so that no checkpoint makes half of the change durable.
+     * Runs several commits while checkpoints wait. If they throw after a commit, the database
+     * accepts no more writes, so that no checkpoint makes half of the change durable.
      */
     void runWithoutCheckpoints(Runnable steps) {
+        long txidBefore = database.state().txid();
         checkpointLock.lock();
         try {
             steps.run();
-        } catch (RuntimeException | Error e) {
+        } catch (Throwable e) {
             // Record the failure before the lock is released, because the current state may contain
             // only a part of the change.
-            database.failCommitInSteps(e);
+            if (database.state().txid() != txidBefore) {
+                database.failCommitInSteps(e);
+            }
             throw e;
         } finally {
             checkpointLock.unlock();
@@ -206,7 +221,7 @@ final class Checkpoints {
             return false;
         }
         try {
-            if (database.isStoppedByDamage()) {
+            if (database.isStoppedByDamage() || durable == null) {
                 return false; // no checkpoint will follow
             }
             database.requireNoFailure();
@@ -290,6 +305,7 @@ final class Checkpoints {
         try {
             DurableState last = durable;
             if (last != null) {
+                hasLostCommits = !isDurable(database.state());
                 durable = null;
                 readers.release(last.slot);
             }

@@ -10,6 +10,7 @@ import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.SavedSums;
 import dev.plinth.pagestore.file.WritableMapping;
+import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.freelist.ArrayFreelist;
 import dev.plinth.pagestore.freelist.BitmapFreelist;
@@ -20,6 +21,7 @@ import dev.plinth.pagestore.options.FreelistKind;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.ByteArena;
 import dev.plinth.pagestore.tree.TreeCounters;
+import dev.plinth.walio.io.SideFile;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
@@ -32,6 +34,11 @@ import org.jspecify.annotations.Nullable;
  * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #setMustReuseFreePages}.
  */
 final class CommitWriter {
+    /** The pages on the paths to a few keys, and their neighbours. */
+    private static final long RESERVE_PAGES_FOR_PATHS = 32;
+
+    private static final long RESERVE_BYTES_FOR_VALUES_MAX = 32 << 20;
+
     private final Options options;
     private final PageFile pageFile;
     private final MemorySegment metaPage;
@@ -40,6 +47,10 @@ final class CommitWriter {
     private final CommitBuffer commitBuffer;
     private final WritableMapping writableMapping;
     private final TreeCounters totals = new TreeCounters();
+
+    /** The most pages that one node has taken since the file was opened. */
+    private long longestRun;
+
     private volatile boolean mustReuseFreePages;
     private volatile @Nullable Freelist freelist;
     private volatile FreeCounts freeCounts = new FreeCounts(0, 0);
@@ -91,7 +102,12 @@ final class CommitWriter {
      * mapping.
      */
     void prepare(long pages, long highWaterMark) {
-        freelist().prepare(pages, sparePagesMax(highWaterMark));
+        long occupied = highWaterMark - freelist().freeCount();
+        long spare = (occupied - freelist().pendingCount()) * options.sparePercent() / 100;
+        freelist().limitSpread(occupied, spare);
+        // Contiguous space is only worth a larger file if commits wait for the device.
+        boolean mayGrow = options.durability() == Durability.EVERY_COMMIT && !mustReuseFreePages;
+        freelist().prepare(pages, mayGrow ? spare : -1);
         // The list may have chosen to extend the file, to get adjacent pages. That only saves time,
         // and is not worth the risk of running out of space.
         if (freelist().isGrowing() && !pageFile.hasRoomToDouble(highWaterMark + pages)) {
@@ -105,21 +121,61 @@ final class CommitWriter {
     }
 
     /**
-     * Writes the pages of a commit, and returns the new state. It also writes the meta page, unless
-     * the durability setting leaves that to the next checkpoint.
+     * Extends the file if needed, and writes the pages of a commit, which no state uses yet.
+     *
+     * @param addsData whether the commit must leave room for a later one that deletes data
+     * @throws DatabaseException.Failed if the disk is full. The commit can then be rolled back
+     * @throws IOException if anything else fails, so that the file's content is in doubt
+     */
+    void writePages(Meta base, Meta meta, boolean addsData, TreeCounters counters)
+            throws IOException {
+        for (int run = 0; run < commitBuffer.treeRunCount(); run++) {
+            longestRun = Math.max(longestRun, commitBuffer.runLength(run));
+        }
+        long end = meta.highWaterMark();
+        try {
+            if (end > base.highWaterMark()) {
+                long reserve = addsData ? pagesForDeletion(end) : 0;
+                long maxPages = options.maxSizeBytes() / pageFile.pageSize();
+                if (!pageFile.hasRoomFor(end + Math.min(reserve, maxPages / 16))) {
+                    throw new DatabaseException.Full();
+                }
+                pageFile.growTo(end, reserve);
+            }
+            counters.writes += pageFile.write(commitBuffer);
+            // Write zeros after the new end, which makes the syncs of the next commits cheaper.
+            pageFile.zeroFillAhead(base.highWaterMark(), end);
+        } catch (IOException e) {
+            // Unlike a failed sync, a refused write has lost nothing that was written before.
+            if (SideFile.isOutOfSpace(e)) {
+                throw new DatabaseException.Failed(
+                        pageFile.path(), "commit rolled back; free disk space or delete data", e);
+            }
+            throw e;
+        }
+    }
+
+    /** How many new pages it may take to delete a few keys or any bucket from a full file. */
+    private long pagesForDeletion(long highWaterMark) {
+        // The list may then have all pages. It has two runs that take turns, each with spare pages.
+        long list =
+                persistsFreelist()
+                        ? 3 * FreelistPage.pagesFor(highWaterMark, pageFile.pageSize())
+                        : 0;
+        // The other values of the leaf are copied, and those of a leaf that it is merged with.
+        long values = Math.min(2 * longestRun, RESERVE_BYTES_FOR_VALUES_MAX / pageFile.pageSize());
+        return list + values + Math.min(highWaterMark, RESERVE_PAGES_FOR_PATHS);
+    }
+
+    /**
+     * Completes a commit whose pages are written, and returns the new state. It syncs them and
+     * writes the meta page, as far as the durability setting does not leave that for later.
      *
      * @param mark identifies a file that the caller keeps next to the database; see {@link
      *     WriteTransaction#setMark}
      * @param counters the transaction's counters, to which this adds its writes and sync time
      */
-    CommittedState write(CommittedState base, Meta meta, long mark, TreeCounters counters)
-            throws IOException {
-        if (meta.highWaterMark() > base.meta().highWaterMark()) {
-            pageFile.growTo(meta.highWaterMark());
-        }
-        counters.writes += pageFile.write(commitBuffer);
-        // Write zeros after the new end, which makes the syncs of the next commits cheaper.
-        pageFile.zeroFillAhead(base.meta().highWaterMark(), meta.highWaterMark());
+    CommittedState complete(Meta meta, long mark, TreeCounters counters) throws IOException {
         boolean durableNow = options.durability() == Durability.EVERY_COMMIT;
         if (durableNow) {
             long start = nowNanos();
@@ -179,19 +235,6 @@ final class CommitWriter {
             throw new DatabaseException.FreePagesNotLoaded();
         }
         return list;
-    }
-
-    /**
-     * Returns how many free pages a commit may leave unused when it extends the file to get
-     * contiguous space; -1 if it must use free pages first. Contiguous space is only worth a larger
-     * file if commits wait for the device.
-     */
-    private long sparePagesMax(long highWaterMark) {
-        if (options.durability() != Durability.EVERY_COMMIT || mustReuseFreePages) {
-            return -1;
-        }
-        long used = highWaterMark - freelist().freeCount() - freelist().pendingCount();
-        return used * options.sparePercent() / 100;
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.pagestore.tree.BucketPath;
 import dev.plinth.walio.io.Disk;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,6 +24,30 @@ public final class Compaction {
     private long reportedBytes;
     private WriteTransaction transaction;
     private long transactionBytes;
+
+    /** The buckets being copied, from the root on. They nest too deep for the thread's stack. */
+    private final List<Level> levels = new ArrayList<>();
+
+    /** A bucket being copied. */
+    private static final class Level {
+        final byte[] name;
+        final BucketPath path;
+        final Bucket source;
+        final Cursor cursor;
+        boolean hasElement;
+
+        /** Its copy, in the current transaction. */
+        Bucket copy;
+
+        Level(byte[] name, BucketPath path, Bucket source, Bucket copy) {
+            this.name = name;
+            this.path = path;
+            this.source = source;
+            this.copy = copy;
+            this.cursor = source.cursor();
+            this.hasElement = cursor.first();
+        }
+    }
 
     private Compaction(Database target, long transactionBytesMax, LongConsumer progress) {
         this.target = target;
@@ -54,7 +79,7 @@ public final class Compaction {
             // Make the commits reuse free pages, so that the file grows no more than it must.
             target.commitWriter().setMustReuseFreePages(true);
             try {
-                compaction.copyBucket(List.of(), sourceTransaction.root());
+                compaction.copyAll(sourceTransaction);
                 compaction.transaction.commit();
                 progress.accept(compaction.copiedBytes);
             } finally {
@@ -89,41 +114,43 @@ public final class Compaction {
         copy(disk, source, target, targetOptions.current(), transactionBytesMax);
     }
 
-    private void copyBucket(List<byte[]> path, Bucket source) {
-        Cursor cursor = source.cursor();
+    private void copyAll(ReadTransaction source) {
         ByteView value = new ByteView();
-        Bucket destination = targetBucket(path);
-        for (boolean more = cursor.first(); more; more = cursor.next()) {
-            byte[] key = cursor.keyBytes();
-            if (cursor.isBucket()) {
-                Bucket nested = Objects.requireNonNull(source.bucket(key));
-                countAndCommitIfFull(key.length);
-                targetBucket(path).createBucket(key).setSequence(nested.sequence());
-                List<byte[]> inner = new ArrayList<>(path);
-                inner.add(key);
-                copyBucket(inner, nested);
-                destination =
-                        targetBucket(path); // the nested copy may have started a new transaction
-            } else {
-                cursor.value(value);
-                if (countAndCommitIfFull((long) key.length + value.length())) {
-                    destination = targetBucket(path);
-                }
-                destination.put(key, value.segment().asSlice(value.offset(), value.length()));
+        levels.add(new Level(new byte[0], BucketPath.TOP, source.root(), transaction.root()));
+        while (!levels.isEmpty()) {
+            Level level = levels.getLast();
+            level.copy.setFillPercent(1.0);
+            if (!level.hasElement) {
+                levels.removeLast();
+                continue;
             }
+            byte[] key = level.cursor.keyBytes();
+            if (level.cursor.isBucket()) {
+                Bucket nested = Objects.requireNonNull(level.source.bucket(key));
+                BucketPath path = level.path.child(key, nested.rootPage(), source.pages());
+                countAndCommitIfFull(key.length);
+                Bucket copy = level.copy.createBucket(key);
+                copy.setSequence(nested.sequence());
+                levels.add(new Level(key, path, nested, copy));
+            } else {
+                level.cursor.value(value);
+                countAndCommitIfFull((long) key.length + value.length());
+                level.copy.put(key, value.segment().asSlice(value.offset(), value.length()));
+            }
+            level.hasElement = level.cursor.next();
         }
     }
 
     /**
      * Counts the bytes of the next entry, and reports progress. If the transaction would become too
-     * large, this first commits it and starts a new one. Returns whether it did.
+     * large, this first commits it and starts a new one.
      */
-    private boolean countAndCommitIfFull(long bytes) {
-        boolean full = transactionBytesMax != 0 && transactionBytes + bytes > transactionBytesMax;
-        if (full) {
+    private void countAndCommitIfFull(long bytes) {
+        if (transactionBytesMax != 0 && transactionBytes + bytes > transactionBytesMax) {
             transaction.commit();
             transaction = target.beginWrite();
             transactionBytes = 0;
+            reopenCopies();
         }
         transactionBytes += bytes;
         copiedBytes += bytes;
@@ -131,19 +158,15 @@ public final class Compaction {
             reportedBytes = copiedBytes;
             progress.accept(copiedBytes);
         }
-        return full;
     }
 
-    /**
-     * Returns the target's bucket at a path of names, in the current transaction. It also sets the
-     * bucket to fill its pages completely.
-     */
-    private Bucket targetBucket(List<byte[]> path) {
+    private void reopenCopies() {
         Bucket bucket = transaction.root();
-        for (byte[] name : path) {
-            bucket = Objects.requireNonNull(bucket.bucket(name));
+        levels.getFirst().copy = bucket;
+        for (Level level : levels.subList(1, levels.size())) {
+            bucket = Objects.requireNonNull(bucket.bucket(level.name));
+            level.copy = bucket;
         }
         bucket.setFillPercent(1.0);
-        return bucket;
     }
 }

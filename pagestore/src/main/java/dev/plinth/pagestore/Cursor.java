@@ -18,12 +18,13 @@ import org.jspecify.annotations.Nullable;
  * since. Otherwise, the methods that return the key or the value throw.
  *
  * <p>At the end, {@link #next} returns false, but the cursor keeps its position. {@link #previous}
- * then moves to the second-last element, or to the last one if this transaction has emptied the
- * pages after it. The same applies at the start. A seek past the last key leaves the cursor after
- * the last element.
+ * then moves to the second-last element. The same applies at the start. A seek past the last key
+ * leaves the cursor after the last element.
  *
  * <p>Any change to the bucket, by this cursor or otherwise, means that the cursor is no longer on
  * an element. The next step then moves to the nearest key after or before its old position.
+ *
+ * <p>A cursor is valid as long as its {@link Bucket}, and then throws the same exceptions.
  */
 public final class Cursor {
     private final Bucket bucket;
@@ -40,13 +41,13 @@ public final class Cursor {
 
     /** Moves to the first element. Returns false if the bucket is empty. */
     public boolean first() {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         return cursor.first();
     }
 
     /** Moves to the last element. Returns false if the bucket is empty. */
     public boolean last() {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         return cursor.last();
     }
 
@@ -55,7 +56,7 @@ public final class Cursor {
      * if there is none.
      */
     public boolean seek(byte[] key) {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         return cursor.seek(key, key.length);
     }
 
@@ -80,7 +81,7 @@ public final class Cursor {
      * @throws DatabaseException.Corrupted if the bucket's root is damaged
      */
     public boolean seekIntact(byte[] key) {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         if (bucket.tree().isWritable()) {
             throw new IllegalStateException("only for a read transaction");
         }
@@ -97,7 +98,7 @@ public final class Cursor {
      * Moves to the next element. Returns false if there is none, or if the cursor has no position.
      */
     public boolean next() {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         return cursor.next();
     }
 
@@ -106,7 +107,7 @@ public final class Cursor {
      * position.
      */
     public boolean previous() {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         return cursor.previous();
     }
 
@@ -149,7 +150,7 @@ public final class Cursor {
     /** Points the view to the key. */
     public void key(ByteView view) {
         requireElement();
-        view.set(cursor.segment(), cursor.keyOffset(), cursor.keySize());
+        view.set(bucket.transaction(), cursor.segment(), cursor.keyOffset(), cursor.keySize());
     }
 
     /** Points the view to the value. The element must not be a bucket. */
@@ -157,7 +158,11 @@ public final class Cursor {
         requireElement();
         requireValue();
         long keyOffset = cursor.keyOffset(); // the value follows the key
-        view.set(cursor.segment(), keyOffset + cursor.keySize(), cursor.valueSize());
+        view.set(
+                bucket.transaction(),
+                cursor.segment(),
+                keyOffset + cursor.keySize(),
+                cursor.valueSize());
     }
 
     /** Whether the element is a bucket. */
@@ -172,7 +177,7 @@ public final class Cursor {
      * the bucket. Throws if the cursor has no position, or the element is a bucket.
      */
     public void delete() {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         if (!bucket.tree().isWritable()) {
             throw new DatabaseException.TransactionNotWritable();
         }
@@ -188,7 +193,7 @@ public final class Cursor {
     }
 
     private void requireElement() {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         if (!cursor.isOnElement()) {
             throw new IllegalStateException("the cursor is not on an element");
         }

@@ -1,5 +1,7 @@
 package dev.plinth.pagestore;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.plinth.pagestore.error.DamagedPage;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.PageFile;
@@ -44,7 +46,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>After a failed write or sync, we do not know what is on the disk, and a successful retry
  * proves nothing. The database then rejects all further writes with {@link
- * DatabaseException.Failed}. Reading continues to work.
+ * DatabaseException.Failed}. Reading continues to work. A commit that finds no room on the disk
+ * throws the same exception, but is only rolled back; see {@link #acceptsWrites}.
  */
 public final class Database implements AutoCloseable {
     private final Options options;
@@ -174,9 +177,18 @@ public final class Database implements AutoCloseable {
         if (options.durability() == Durability.AT_CHECKPOINT) {
             checkpoints.start(state);
         } else if (commitWriter.persistsFreelist() && !state.meta().isFreelistPersisted()) {
-            // An empty commit stores the list that the scan has found.
-            try (WriteTransaction transaction = beginWrite()) {
-                transaction.commit();
+            storeFreelistIfItFits();
+        }
+    }
+
+    /** Makes an empty commit, which stores the list that the scan has found. */
+    private void storeFreelistIfItFits() {
+        try (WriteTransaction transaction = beginWrite()) {
+            transaction.commit();
+        } catch (DatabaseException.Full | DatabaseException.Failed e) {
+            // Lack of space must not keep the caller from opening the file and deleting data.
+            if (failure != null) {
+                throw e;
             }
         }
     }
@@ -295,15 +307,17 @@ public final class Database implements AutoCloseable {
         }
     }
 
-    void requireOutsideUpdate() {
-        writerLock.requireNotConfinedToThisThread();
+    /** Whether this thread has begun the open write transaction. */
+    boolean isWritingOnThisThread() {
+        return writerLock.isAcquiredByThisThread();
     }
 
     /**
      * Runs several write transactions that become durable together or not at all, for a change that
      * is too large for the memory. Checkpoints wait meanwhile, but new readers see each commit. If
-     * the steps throw, the database accepts no more writes, and keeps its last durable state. If
-     * they throw {@link DatabaseException.Corrupted}, so do all later writes and checkpoints.
+     * the steps throw after a commit, the database accepts no more writes, and keeps its last
+     * durable state. If they then throw {@link DatabaseException.Corrupted}, so do all later writes
+     * and checkpoints.
      *
      * @param steps must not make a checkpoint, and no thread may close the database while they run
      * @throws IllegalStateException unless durability is {@link Durability#AT_CHECKPOINT}
@@ -326,9 +340,16 @@ public final class Database implements AutoCloseable {
         writerLock.takeOver();
     }
 
-    /** Writes a transaction's pages, syncs them as the options say, and publishes the new state. */
-    void persist(WriteTransaction transaction, Meta meta) throws IOException {
-        state = commitWriter.write(state, meta, transaction.mark(), transaction.counters());
+    /** Syncs a transaction's pages as the options say, and publishes the new state. */
+    void completeCommit(WriteTransaction transaction, Meta meta) {
+        try {
+            state = commitWriter.complete(meta, transaction.mark(), transaction.counters());
+        } catch (IOException e) {
+            throw fail("commit", e);
+        } catch (RuntimeException | Error e) {
+            fail(e);
+            throw e;
+        }
     }
 
     void endWrite(TreeCounters counters) {
@@ -364,6 +385,9 @@ public final class Database implements AutoCloseable {
         boolean hasTruncated;
         writerLock.acquire();
         try {
+            if (!open) {
+                throw new DatabaseException.NotOpen();
+            }
             requireNoFailure();
             hasTruncated = checkpoints.truncate(truncateBytesMax);
         } catch (IOException e) {
@@ -372,16 +396,27 @@ public final class Database implements AutoCloseable {
             writerLock.release();
         }
         if (hasTruncated) {
-            sync();
+            syncFile();
         }
         return hasTruncated;
     }
 
     /**
-     * Waits until everything written is on stable storage. It is meant for {@link
-     * Durability#NEVER}, where commits do not sync.
+     * Waits until all commits are on stable storage. It is meant for {@link Durability#NEVER},
+     * where commits do not sync. With {@link Durability#AT_CHECKPOINT}, it makes a checkpoint.
      */
     public void sync() {
+        if (!open) {
+            throw new DatabaseException.NotOpen();
+        }
+        if (options.durability() == Durability.AT_CHECKPOINT) {
+            checkpoint();
+        } else {
+            syncFile();
+        }
+    }
+
+    private void syncFile() {
         requireNoFailure();
         try {
             pageFile.sync();
@@ -416,6 +451,14 @@ public final class Database implements AutoCloseable {
             damage = corrupted;
         }
         fail(cause);
+    }
+
+    /**
+     * Whether the database is open for writing, and no failure has blocked its writes. After {@link
+     * DatabaseException.Failed}, true means that the disk was full and that nothing has changed.
+     */
+    public boolean acceptsWrites() {
+        return open && !options.readOnly() && failure == null;
     }
 
     boolean isStoppedByDamage() {
@@ -616,16 +659,17 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Waits for the write transaction and all read transactions, makes the last state durable
-     * unless an earlier write failed, and closes the file. If that last checkpoint fails, the file
-     * is closed nevertheless. Closing twice does nothing.
+     * Waits for the write transaction and all read transactions, makes a last {@link #checkpoint},
+     * and closes the file. Closing twice does nothing.
      *
+     * @throws DatabaseException if commits that waited for a checkpoint are lost, because this one
+     *     or an earlier write has failed. The file is closed nevertheless
      * @throws IllegalStateException inside {@link #update}, or if a transaction that this thread
      *     has begun does not end within {@link LockWait#SELF_WAIT_NANOS}. The database stays open
      */
     @Override
     public void close() {
-        requireOutsideUpdate();
+        writerLock.requireNotConfinedToThisThread();
         if (!isClosed && !readers.awaitThisThreadsReaders(options.lockWait().clock())) {
             throw new IllegalStateException(
                     path()
@@ -649,6 +693,15 @@ public final class Database implements AutoCloseable {
         try {
             if (open && failure == null) {
                 checkpoint();
+            } else if (open && !checkpoints.isDurable(state)) {
+                DatabaseException.Corrupted found = damage;
+                throw found != null
+                        ? new DatabaseException.Corrupted(path(), found.page(), found.reason())
+                        : new DatabaseException.Failed(
+                                path(),
+                                "closed, but an earlier failure has lost the commits since the"
+                                        + " last checkpoint",
+                                requireNonNull(failure));
             }
         } finally {
             open = false;

@@ -7,6 +7,7 @@ import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.pagestore.options.Durability;
+import dev.plinth.pagestore.tree.BucketPath;
 import dev.plinth.pagestore.tree.Rearrangement;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayDeque;
@@ -79,12 +80,12 @@ public final class OnlineShrink {
     /**
      * A page to move, or adjacent leaves to merge, identified by their bucket and a key in them.
      *
-     * @param path the names of the nested buckets that lead to their bucket
+     * @param path their bucket
      * @param leavesToMerge how many leaves to merge; 0 for a page to move
      * @param page where the page to move was found; 0 for leaves to merge
      */
     @SuppressWarnings("ArrayRecordComponent") // never compared
-    private record Candidate(List<byte[]> path, byte[] key, int leavesToMerge, long page) {}
+    private record Candidate(BucketPath path, byte[] key, int leavesToMerge, long page) {}
 
     /** Creates a shrink; nothing happens before the first step. */
     public OnlineShrink(Database database) {
@@ -211,7 +212,7 @@ public final class OnlineShrink {
     /** Moves or merges pages. Returns how many it wrote; 0 if the candidate is outdated. */
     private long moveOrMerge(WriteTransaction transaction, Candidate candidate) {
         Bucket bucket = transaction.root();
-        for (byte[] name : candidate.path) {
+        for (byte[] name : candidate.path.names()) {
             bucket = bucket.bucket(name);
             if (bucket == null) {
                 return 0;
@@ -247,12 +248,7 @@ public final class OnlineShrink {
             // too much for one search, the last pages come first.
             targetEnd = Math.max(wantedEnd, end - searchPagesMax);
             hasSearchedWholeTail = targetEnd == wantedEnd;
-            new Search(transaction.pages())
-                    .searchTree(
-                            List.of(),
-                            transaction.state().meta().root(),
-                            new byte[0],
-                            /* depth= */ 0);
+            new Search(transaction.pages()).run(transaction.state().meta().root());
         }
     }
 
@@ -266,18 +262,34 @@ public final class OnlineShrink {
         private final LeafMergeFinder mergeFinder;
         private int mergesFound;
 
+        /** The buckets that the search of the current tree has found. */
+        private final List<Nested> found = new ArrayList<>();
+
+        private record Nested(BucketPath path, long root) {}
+
         Search(Pages pages) {
             this.pages = pages;
             this.map = pages.map();
             this.mergeFinder = new LeafMergeFinder(pages, FILL_FRACTION);
         }
 
+        void run(long root) {
+            // Buckets nest too deep for the thread's stack.
+            Deque<Nested> waiting = new ArrayDeque<>(List.of(new Nested(BucketPath.TOP, root)));
+            while (!waiting.isEmpty()) {
+                Nested bucket = waiting.pop();
+                searchTree(bucket.path, bucket.root, new byte[0], /* depth= */ 0);
+                found.reversed().forEach(waiting::push);
+                found.clear();
+            }
+        }
+
         /**
          * Adds the candidates in the subtree at a page. A search for {@code key} leads to that
          * page.
          */
-        void searchTree(List<byte[]> path, long page, byte[] key, int depth) {
-            if (depth > Pages.NESTED_DEPTH_MAX) {
+        private void searchTree(BucketPath path, long page, byte[] key, int depth) {
+            if (depth > Pages.DEPTH_MAX) {
                 throw pages.corrupted(page, "tree too deep: a cycle of pages");
             }
             long offset = pages.locate(page);
@@ -292,7 +304,7 @@ public final class OnlineShrink {
             }
             for (int i = 0; i < count; i++) {
                 if (leaf) {
-                    searchNestedBucket(path, page, LeafPage.element(offset, i), depth);
+                    noteNestedBucket(path, page, LeafPage.element(offset, i));
                 } else {
                     long child = BranchPage.child(map, BranchPage.element(offset, i));
                     searchTree(path, child, childKey(offset, i), depth + 1);
@@ -300,7 +312,7 @@ public final class OnlineShrink {
             }
         }
 
-        private void addMergeCandidate(List<byte[]> path, long branch, int first, int leaves) {
+        private void addMergeCandidate(BucketPath path, long branch, int first, int leaves) {
             mergesFound++;
             candidates.add(new Candidate(path, childKey(branch, first), leaves, /* page= */ 0));
         }
@@ -311,7 +323,7 @@ public final class OnlineShrink {
                     map, BranchPage.keyOffset(map, element), BranchPage.keySize(map, element));
         }
 
-        private void searchNestedBucket(List<byte[]> path, long page, long element, int depth) {
+        private void noteNestedBucket(BucketPath path, long page, long element) {
             if (!LeafPage.isBucket(map, element)) {
                 return;
             }
@@ -320,13 +332,12 @@ public final class OnlineShrink {
             }
             long root = BucketHeader.root(map, LeafPage.valueOffset(map, element));
             if (root != 0) { // otherwise, the bucket is stored in this page
-                List<byte[]> inner = new ArrayList<>(path);
-                inner.add(
+                byte[] name =
                         Bytes.copy(
                                 map,
                                 LeafPage.keyOffset(map, element),
-                                LeafPage.keySize(map, element)));
-                searchTree(inner, root, new byte[0], depth + 1);
+                                LeafPage.keySize(map, element));
+                found.add(new Nested(path.child(name, root, pages), root));
             }
         }
     }

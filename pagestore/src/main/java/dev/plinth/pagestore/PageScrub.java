@@ -7,6 +7,7 @@ import dev.plinth.pagestore.format.BucketHeader;
 import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
+import dev.plinth.pagestore.tree.BucketPath;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.Errno;
@@ -15,8 +16,10 @@ import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -87,9 +90,7 @@ public final class PageScrub {
             long root = pinned.state().meta().root();
             List<byte[]> resume = resumePosition;
             resumePosition = START; // stays so if the walk throws
-            boolean isComplete =
-                    walk.checkTree(
-                            root, /* readAhead= */ 1, START, resume, Bounds.NONE, /* depth= */ 0);
+            boolean isComplete = walk.run(root, resume);
             resumePosition = walk.stopPosition;
             return new Turn(reader.totalBytesRead(), isComplete);
         }
@@ -162,11 +163,41 @@ public final class PageScrub {
 
     private record NestedBucket(byte[] key, long root) {}
 
+    /** What a walk has still to do. */
+    private sealed interface Task {}
+
+    /**
+     * A subtree to check, with its nested buckets.
+     *
+     * @param readAhead how many pages to read together, beginning with the first one
+     * @param resume where the last turn stopped, relative to this subtree; empty for its start
+     * @param level how far the page is below the root of its bucket
+     */
+    private record Subtree(
+            long page,
+            long readAhead,
+            BucketPath path,
+            List<byte[]> resume,
+            Bounds bounds,
+            int level)
+            implements Task {
+        static Subtree ofBucket(long root, BucketPath path, List<byte[]> resume) {
+            return new Subtree(root, /* readAhead= */ 1, path, resume, Bounds.NONE, /* level= */ 0);
+        }
+    }
+
+    /** A place at which a turn may stop: everything before this key of this bucket is done. */
+    @SuppressWarnings("ArrayRecordComponent") // never compared
+    private record Position(BucketPath path, byte[] key) implements Task {}
+
     /** A single turn through the trees. */
     private static final class Walk {
         private final Pages pages;
         private final RunReader reader;
         private final long bytesMax;
+
+        /** The next task is the first. Buckets nest too deep for the thread's stack. */
+        private final Deque<Task> waiting = new ArrayDeque<>();
 
         /** Where the turn stopped. */
         List<byte[]> stopPosition = START;
@@ -177,26 +208,34 @@ public final class PageScrub {
             this.bytesMax = bytesMax;
         }
 
-        /**
-         * Checks a subtree and its nested buckets.
-         *
-         * @param readAhead how many pages to read together, beginning with the first one
-         * @param path keys of the enclosing buckets
-         * @param resume where the last turn stopped, relative to this subtree; empty for its start
-         * @return false if the turn is over
-         */
-        boolean checkTree(
-                long page,
-                long readAhead,
-                List<byte[]> path,
-                List<byte[]> resume,
-                Bounds bounds,
-                int depth)
-                throws IOException {
-            if (depth > Pages.NESTED_DEPTH_MAX) {
+        /** Returns true if the pass is complete, and false if enough was read before that. */
+        boolean run(long root, List<byte[]> resume) throws IOException {
+            waiting.push(Subtree.ofBucket(root, BucketPath.TOP, resume));
+            Position reached = null;
+            while (!waiting.isEmpty()) {
+                switch (waiting.pop()) {
+                    case Position position -> reached = position;
+                    case Subtree subtree -> {
+                        if (reached != null && reader.totalBytesRead() >= bytesMax) {
+                            stopPosition = reached.path.names();
+                            stopPosition.add(reached.key);
+                            return false;
+                        }
+                        reached = null;
+                        checkPage(subtree);
+                    }
+                }
+            }
+            return true;
+        }
+
+        /** Checks the first page of a subtree, and queues what is below it. */
+        private void checkPage(Subtree subtree) throws IOException {
+            long page = subtree.page;
+            if (subtree.level > Pages.DEPTH_MAX) {
                 throw pages.corrupted(page, "tree too deep: a cycle of pages");
             }
-            reader.load(page, readAhead);
+            reader.load(page, subtree.readAhead);
             MemorySegment bytes = reader.bytes();
             long offset = reader.offset();
             int count = PageHeader.count(bytes, offset);
@@ -213,43 +252,35 @@ public final class PageScrub {
                     keys[i] = branchKey(bytes, offset, i);
                 }
             }
-            if (count > 0 && !bounds.contains(keys[0], keys[keys.length - 1])) {
+            if (count > 0 && !subtree.bounds.contains(keys[0], keys[keys.length - 1])) {
                 throw pages.corrupted(page, "keys outside the range given by its parent");
             }
-            return isLeaf
-                    ? checkBuckets(nestedBuckets(page, bytes, offset, count), path, resume, depth)
-                            && continueOrStopAt(path, bounds.high)
-                    : checkChildren(
-                            childPages(bytes, offset, count), keys, path, resume, bounds, depth);
+            if (isLeaf) {
+                queueBuckets(subtree, nestedBuckets(page, bytes, offset, count));
+            } else {
+                queueChildren(subtree, childPages(bytes, offset, count), keys);
+            }
         }
 
-        private boolean checkChildren(
-                long[] children,
-                byte[][] keys,
-                List<byte[]> path,
-                List<byte[]> resume,
-                Bounds bounds,
-                int depth)
-                throws IOException {
-            for (int i = 0; i < children.length; i++) {
-                boolean isLast = i == children.length - 1;
+        private void queueChildren(Subtree branch, long[] children, byte[][] keys) {
+            for (int i = children.length - 1; i >= 0; i--) {
                 // A search for a key smaller than all others goes to child 0, so keys[0] is not a
                 // lower bound for that child.
-                Bounds childBounds =
+                Bounds bounds =
                         new Bounds(
-                                i == 0 ? bounds.low : keys[i], isLast ? bounds.high : keys[i + 1]);
-                if (!childBounds.endsBefore(resume)
-                        && !checkTree(
-                                children[i],
-                                pagesToReadAhead(children, i),
-                                path,
-                                resume,
-                                childBounds,
-                                depth + 1)) {
-                    return false;
+                                i == 0 ? branch.bounds.low : keys[i],
+                                i == children.length - 1 ? branch.bounds.high : keys[i + 1]);
+                if (!bounds.endsBefore(branch.resume)) {
+                    waiting.push(
+                            new Subtree(
+                                    children[i],
+                                    pagesToReadAhead(children, i),
+                                    branch.path,
+                                    branch.resume,
+                                    bounds,
+                                    branch.level + 1));
                 }
             }
-            return true;
         }
 
         /** How many pages, beginning with this child, are close enough together to read at once. */
@@ -264,10 +295,12 @@ public final class PageScrub {
             return last - children[from] + 1;
         }
 
-        private boolean checkBuckets(
-                List<NestedBucket> nestedBuckets, List<byte[]> path, List<byte[]> resume, int depth)
-                throws IOException {
-            for (NestedBucket bucket : nestedBuckets) {
+        private void queueBuckets(Subtree leaf, List<NestedBucket> nestedBuckets) {
+            if (leaf.bounds.high != null) {
+                waiting.push(new Position(leaf.path, leaf.bounds.high));
+            }
+            List<byte[]> resume = leaf.resume;
+            for (NestedBucket bucket : nestedBuckets.reversed()) {
                 int order =
                         resume.isEmpty()
                                 ? 1
@@ -275,40 +308,15 @@ public final class PageScrub {
                 if (order < 0) {
                     continue;
                 }
-                List<byte[]> nestedResume = order == 0 ? resume.subList(1, resume.size()) : START;
                 // The smallest key after this one has one more byte, which is 0.
                 byte[] next = Arrays.copyOf(bucket.key, bucket.key.length + 1);
-                if (!checkTree(
+                waiting.push(new Position(leaf.path, next));
+                waiting.push(
+                        Subtree.ofBucket(
                                 bucket.root,
-                                /* readAhead= */ 1,
-                                appended(path, bucket.key),
-                                nestedResume,
-                                Bounds.NONE,
-                                depth + 1)
-                        || !continueOrStopAt(path, next)) {
-                    return false;
-                }
+                                leaf.path.child(bucket.key, bucket.root, pages),
+                                order == 0 ? resume.subList(1, resume.size()) : START));
             }
-            return true;
-        }
-
-        /**
-         * Returns true if the turn goes on. If enough was read, it records {@code next} as the key
-         * to resume at, and returns false. It never stops at the end of a tree, where {@code next}
-         * is null.
-         */
-        private boolean continueOrStopAt(List<byte[]> path, byte @Nullable [] next) {
-            if (next == null || reader.totalBytesRead() < bytesMax) {
-                return true;
-            }
-            stopPosition = appended(path, next);
-            return false;
-        }
-
-        private static List<byte[]> appended(List<byte[]> path, byte[] key) {
-            List<byte[]> longer = new ArrayList<>(path);
-            longer.add(key);
-            return longer;
         }
 
         private static byte[] leafKey(MemorySegment bytes, long offset, int index) {

@@ -31,9 +31,7 @@ public final class ReadTransaction extends Transaction {
 
     static {
         try {
-            OPEN =
-                    MethodHandles.lookup()
-                            .findVarHandle(ReadTransaction.class, "open", boolean.class);
+            OPEN = MethodHandles.lookup().findVarHandle(Transaction.class, "open", boolean.class);
             MEMORY =
                     MethodHandles.lookup()
                             .findVarHandle(
@@ -59,12 +57,6 @@ public final class ReadTransaction extends Transaction {
      * so that most transactions end without locking and closing it.
      */
     private volatile @Nullable TransactionMemory memory;
-
-    /**
-     * Not volatile: a thread that still sees true after another one has ended the transaction may
-     * read pages that were reused, but never crashes, because the file stays mapped.
-     */
-    private boolean open = true;
 
     ReadTransaction(Database database, CommittedState state, int slot, @Nullable Thread owner) {
         super(database);

@@ -58,6 +58,12 @@ final class ReaderRegistry {
 
     private volatile long[][] chunks = {newChunk()};
 
+    /**
+     * The slot that was claimed last in a table of several chunks. The next search begins there, so
+     * that it does not pass all open transactions again. Any value is right, so races do no harm.
+     */
+    private int lastClaimedSlot;
+
     private static long[] newChunk() {
         long[] chunk = new long[SLOTS_PER_CHUNK * STRIDE];
         for (int index = 0; index < chunk.length; index += STRIDE) {
@@ -77,14 +83,20 @@ final class ReaderRegistry {
         while (true) {
             long[][] current = chunks;
             int slots = current.length * SLOTS_PER_CHUNK;
-            // The usual single chunk needs no division.
-            int start = current.length == 1 ? spread & (SLOTS_PER_CHUNK - 1) : spread % slots;
+            int mask = slots - 1; // the number of chunks is a power of two
+            int start = spread & mask;
+            if (tryClaim(current, start, txid)) {
+                return start;
+            }
+            if (current.length > 1) {
+                start = lastClaimedSlot;
+            }
             for (int i = 0; i < slots; i++) {
-                int slot = start + i < slots ? start + i : start + i - slots;
-                long[] chunk = current[slot / SLOTS_PER_CHUNK];
-                int index = slot % SLOTS_PER_CHUNK * STRIDE;
-                if ((long) SLOT.getOpaque(chunk, index) == FREE
-                        && SLOT.compareAndSet(chunk, index, FREE, txid)) {
+                int slot = (start + i) & mask;
+                if (tryClaim(current, slot, txid)) {
+                    if (current.length > 1) {
+                        lastClaimedSlot = slot;
+                    }
                     return slot;
                 }
             }
@@ -92,10 +104,19 @@ final class ReaderRegistry {
         }
     }
 
+    private static boolean tryClaim(long[][] table, int slot, long txid) {
+        long[] chunk = table[slot / SLOTS_PER_CHUNK];
+        int index = slot % SLOTS_PER_CHUNK * STRIDE;
+        return (long) SLOT.getOpaque(chunk, index) == FREE
+                && SLOT.compareAndSet(chunk, index, FREE, txid);
+    }
+
     private synchronized void grow(long[][] full) {
         if (chunks.length == full.length) {
-            long[][] longer = Arrays.copyOf(full, full.length + 1);
-            longer[full.length] = newChunk();
+            long[][] longer = Arrays.copyOf(full, 2 * full.length);
+            for (int i = full.length; i < longer.length; i++) {
+                longer[i] = newChunk();
+            }
             chunks = longer;
         }
     }

@@ -26,7 +26,7 @@ public final class Scan implements AutoCloseable {
     }
 
     private ScanWindow windowFor(Bucket bucket) {
-        bucket.transaction().requireOpen();
+        bucket.requireValid();
         if (window == null) {
             window = new ScanWindow(bucket.transaction().database().pageFile().cache());
         }

@@ -12,6 +12,13 @@ public abstract sealed class Transaction implements AutoCloseable
         permits ReadTransaction, WriteTransaction {
     final Database database;
 
+    /**
+     * Not volatile, because each read tests it. A thread that still sees true after another one has
+     * ended the transaction may read pages that were reused, but never crashes, because the file
+     * stays mapped.
+     */
+    boolean open = true;
+
     Transaction(Database database) {
         this.database = database;
     }
@@ -49,7 +56,7 @@ public abstract sealed class Transaction implements AutoCloseable
     abstract Pages pages();
 
     final void requireOpen() {
-        if (!isOpen()) {
+        if (!open) {
             throw new DatabaseException.TransactionClosed();
         }
     }

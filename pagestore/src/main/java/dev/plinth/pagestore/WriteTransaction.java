@@ -18,7 +18,9 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A set of changes that become visible together or not at all, as a new version of the database,
@@ -43,8 +45,8 @@ import java.util.List;
  * {@link Durability#AT_CHECKPOINT}, {@link Database#checkpoint} does steps 4 and 5 later.
  *
  * <p>If a write or sync fails in steps 3 to 5, the database accepts no more writes, because we no
- * longer know what is on the disk. An earlier failure (full file, damaged page) just rolls back the
- * transaction.
+ * longer know what is on the disk. A full disk in step 3, or an earlier failure (full file, damaged
+ * page), just rolls back the transaction.
  */
 public final class WriteTransaction extends Transaction {
     private enum Phase {
@@ -70,6 +72,9 @@ public final class WriteTransaction extends Transaction {
     private volatile Phase phase = Phase.OPEN;
     private boolean isInsideUpdate;
     private boolean preferLowest;
+
+    /** What has interrupted a change halfway; null if nothing has. */
+    private @Nullable Throwable interruption;
 
     /**
      * {@code [trimmedStart, trimmedEnd)} are the free pages that {@link #trimAndPreferLowest} has
@@ -146,6 +151,7 @@ public final class WriteTransaction extends Transaction {
         if (!equals(bucket.transaction())) {
             throw new IllegalArgumentException("the bucket belongs to another transaction");
         }
+        bucket.requireValid();
         if (key.length == 0) {
             throw new DatabaseException.KeyRequired();
         }
@@ -158,10 +164,47 @@ public final class WriteTransaction extends Transaction {
         bucket.tree().putFromSource(key, source, valueIndex);
     }
 
-    /** Runs an action after a successful commit, without holding any locks. */
+    /**
+     * Runs an action after a successful commit, without holding any locks. If it throws, the other
+     * actions still run. The method that has committed then throws that exception, although the
+     * changes stay.
+     */
     public void onCommit(Runnable action) {
         requireOpen();
         afterCommit.add(action);
+    }
+
+    /** Removes the actions that {@link #onCommit} has got so far, for the caller to run them. */
+    List<Runnable> takeCommitActions() {
+        List<Runnable> actions = new ArrayList<>(afterCommit);
+        afterCommit.clear();
+        return actions;
+    }
+
+    /** Runs all actions, whatever they throw. Then it throws the first of their exceptions. */
+    static void runAll(List<Runnable> actions) {
+        Iterator<Runnable> rest = actions.iterator();
+        try {
+            while (rest.hasNext()) {
+                rest.next().run();
+            }
+        } catch (Throwable first) {
+            while (rest.hasNext()) {
+                try {
+                    rest.next().run();
+                } catch (Throwable later) {
+                    if (!later.equals(first)) {
+                        first.addSuppressed(later);
+                    }
+                }
+            }
+            throw first;
+        }
+    }
+
+    /** Makes a commit fail, because a change has been interrupted halfway. */
+    void forbidCommit(Throwable cause) {
+        interruption = cause;
     }
 
     /**
@@ -253,8 +296,10 @@ public final class WriteTransaction extends Transaction {
      *
      * @throws DatabaseException.Full if the file would exceed its maximum size; nothing has changed
      *     then
-     * @throws DatabaseException.Failed if a write or sync failed; the database then accepts no more
-     *     writes
+     * @throws DatabaseException.Failed if a write or sync failed. The database then accepts no more
+     *     writes, unless the cause is a full disk and {@link Database#acceptsWrites} is still true
+     * @throws IllegalStateException if {@link Bucket#deleteBucket} has failed halfway; nothing has
+     *     changed then
      */
     public void commit() {
         requireOpen();
@@ -262,31 +307,38 @@ public final class WriteTransaction extends Transaction {
             throw new IllegalStateException("managed tx commit not allowed");
         }
         database.beginCommit();
-        Meta meta;
         try {
-            meta = preparePages();
-        } catch (RuntimeException | Error e) {
-            end(Phase.ROLLED_BACK);
-            throw e;
-        }
-        try {
-            long start = database.commitWriter().nowNanos();
-            database.persist(this, meta);
-            if (meta.isFreelistPersisted()) {
-                database.commitWriter().freelist().onStoredListCommitted();
-            }
-            counters.writeNanos += database.commitWriter().nowNanos() - start;
-        } catch (IOException e) {
-            DatabaseException failure = database.fail("commit", e);
-            end(Phase.ROLLED_BACK);
-            throw failure;
-        } catch (RuntimeException | Error e) {
-            database.fail(e);
+            writeAndPublish();
+        } catch (Throwable e) { // a value's source may throw anything
             end(Phase.ROLLED_BACK);
             throw e;
         }
         end(Phase.COMMITTED);
-        afterCommit.forEach(Runnable::run);
+        runAll(afterCommit);
+    }
+
+    private void writeAndPublish() {
+        if (interruption != null) {
+            throw new IllegalStateException(
+                    database.path() + ": rolled back, because deleting a bucket has failed",
+                    interruption);
+        }
+        // Ask now, because the commit itself puts the headers of changed buckets.
+        boolean hasPuts = space.hasPuts();
+        Meta meta = preparePages();
+        CommitWriter writer = database.commitWriter();
+        long start = writer.nowNanos();
+        try {
+            boolean addsData = hasPuts && sink.treePageBalance >= 0;
+            writer.writePages(base.meta(), meta, addsData, counters);
+        } catch (IOException e) {
+            throw database.fail("commit", e);
+        }
+        database.completeCommit(this, meta);
+        if (meta.isFreelistPersisted()) {
+            writer.freelist().onStoredListCommitted();
+        }
+        counters.writeNanos += writer.nowNanos() - start;
     }
 
     /** Steps 1 and 2: puts all pages of the new state into the commit buffer. */
@@ -344,7 +396,7 @@ public final class WriteTransaction extends Transaction {
         long old = base.meta().freelist();
         if (old != Meta.NO_FREELIST) {
             long offset = base.pages().validateRunHeader(old);
-            sink.free(old, base.pages().runLength(offset));
+            sink.freeRun(old, base.pages().runLength(offset));
         }
         if (!database.commitWriter().persistsFreelist()) {
             return Meta.NO_FREELIST;
@@ -399,12 +451,16 @@ public final class WriteTransaction extends Transaction {
     }
 
     private void end(Phase outcome) {
+        open = false;
         phase = outcome;
-        if (outcome == Phase.ROLLED_BACK) {
-            sink.undoAllocations();
+        try {
+            if (outcome == Phase.ROLLED_BACK) {
+                sink.undoAllocations();
+            }
+            memory.close(); // throws if a channel is writing one of the segments
+        } finally {
+            database.endWrite(counters);
         }
-        memory.close();
-        database.endWrite(counters);
     }
 
     /**
@@ -416,12 +472,16 @@ public final class WriteTransaction extends Transaction {
         private long freelistFirstPage;
         private long freelistPageCount;
 
+        /** How many more pages the trees have than before. */
+        private long treePageBalance;
+
         @Override
         public long allocate(long pages) {
             long first =
                     completeAllocation(
                             database.commitWriter().freelist().allocate(txid, pages), pages);
             buffer.add(first, pages);
+            treePageBalance += pages;
             return first;
         }
 
@@ -477,6 +537,11 @@ public final class WriteTransaction extends Transaction {
 
         @Override
         public void free(long page, long pages) {
+            freeRun(page, pages);
+            treePageBalance -= pages;
+        }
+
+        void freeRun(long page, long pages) {
             // Pages 0 and 1 are the meta pages.
             if (page < 2 || page + pages > base.meta().highWaterMark()) {
                 throw base.pages().corrupted(page, "run extends past the pages of the tree");

@@ -52,6 +52,17 @@ class CommitInStepsTest {
         assertThat(checkpointDuringStepsThatThrow(damage)).isSameAs(damage);
     }
 
+    @Test
+    void stepsThatThrowBeforeTheirFirstCommitLeaveTheDatabaseUsable() {
+        try (Database database = open()) {
+            Runnable steps = () -> database.update(write -> write.deleteBucket(FIRST));
+            assertThatThrownBy(() -> database.commitInSteps(steps))
+                    .isInstanceOf(DatabaseException.BucketNotFound.class);
+            database.update(write -> write.createBucket(FIRST));
+            assertThat(database.checkpoint().advanced()).isTrue();
+        }
+    }
+
     /** Returns what the checkpoint has thrown. */
     private Throwable checkpointDuringStepsThatThrow(RuntimeException error) throws Exception {
         FutureTask<Checkpoint> checkpoint;
@@ -66,6 +77,7 @@ class CommitInStepsTest {
                     };
             assertThatThrownBy(() -> database.commitInSteps(steps)).isSameAs(error);
             thread.join();
+            assertThatThrownBy(database::close).hasSameClassAs(checkpoint.exceptionNow());
         }
         try (Database database = open();
                 ReadTransaction read = database.beginRead()) {

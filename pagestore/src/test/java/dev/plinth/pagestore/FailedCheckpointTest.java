@@ -56,6 +56,11 @@ class FailedCheckpointTest {
                     .cause()
                     .isSameAs(first.getCause());
         }
-        database.close();
+        assertThatThrownBy(database::close)
+                .hasMessageContaining("lost the commits")
+                .cause()
+                .isSameAs(first.getCause());
+        assertThat(disk.openFileCount()).isZero();
+        assertThatThrownBy(database::checkpoint).isInstanceOf(DatabaseException.Failed.class);
     }
 }

@@ -1,10 +1,12 @@
 package dev.plinth.pagestore;
 
+import dev.plinth.pagestore.model.OldHandles;
 import dev.plinth.pagestore.model.Replayer;
 import dev.plinth.pagestore.model.Step;
 import dev.plinth.pagestore.model.WorkloadGenerator;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.pagestore.typed.Codec;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -12,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -71,6 +74,34 @@ class ReferenceInteropTest {
             }
             reference.requireAgrees(path);
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void bboltAcceptsWhatOldHandlesHaveWritten(long seed, @TempDir Path directory)
+            throws Exception {
+        Path path = directory.resolve("db");
+        OldHandles.run(disk, path, Options.defaults().withoutSync(), seed);
+        reference.requireAgrees(path);
+    }
+
+    @Test
+    void bboltAcceptsDeepBucketsAndLargeTransactions(@TempDir Path directory) throws Exception {
+        Path path = directory.resolve("db");
+        try (Database database = Database.open(path, Options::withSyncAtCheckpoints)) {
+            database.update(transaction -> {
+                Bucket bucket = transaction.root();
+                for (int depth = 0; depth < 700; depth++) {
+                    bucket = bucket.createBucket(new byte[] {'d'});
+                }
+                SplittableRandom random = new SplittableRandom(1);
+                for (int i = 0; i < 70_000; i++) {
+                    byte[] key = Codec.LONG.encode(random.nextLong());
+                    bucket.put(key, key);
+                }
+            });
+        }
+        reference.requireAgrees(path);
     }
 
     /** Deletes a third of the values, and replaces another third. */

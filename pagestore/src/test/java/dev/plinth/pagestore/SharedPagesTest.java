@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.pagestore.check.Finding;
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.inspect.InspectedFile;
 import dev.plinth.pagestore.options.Options;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -41,6 +43,39 @@ class SharedPagesTest {
                     .isInstanceOf(DatabaseException.Corrupted.class)
                     .hasMessageContaining("more pages than the file has");
         }
+    }
+
+    @Test
+    void bucketsThatContainEachOtherEndEveryWalk() throws IOException {
+        for (int page = ROOT; page < END - 1; page++) {
+            file.leaf(page, page + 1);
+        }
+        file.leaf(END - 1, ROOT + 3);
+        Options options = Options.defaults();
+        var disk = file.disk();
+        try (InspectedFile inspected =
+                InspectedFile.open(disk, HandmadeFile.PATH, options.lockWait())) {
+            requireCorrupted(inspected::structure);
+        }
+        try (Database database = Database.open(disk, HandmadeFile.PATH, options);
+                Database copy =
+                        Database.open(disk, HandmadeFile.PATH.resolveSibling("c"), options)) {
+            requireCorrupted(() -> database.view(read -> read.root().stats()));
+            requireCorrupted(() -> Compaction.copy(database, copy, 0));
+            requireCorrupted(() -> new OnlineShrink(database).search());
+            requireCorrupted(() -> new PageScrub(disk, database).turn(Long.MAX_VALUE));
+            try (WriteTransaction write = database.beginWrite()) {
+                Cursor cursor = write.root().cursor();
+                assertThat(cursor.first()).isTrue();
+                requireCorrupted(() -> write.deleteBucket(cursor.keyBytes()));
+                // The commit would free pages that the tree still has.
+                assertThatThrownBy(write::commit).hasMessageContaining("rolled back");
+            }
+        }
+    }
+
+    private static void requireCorrupted(ThrowingCallable walk) {
+        assertThatThrownBy(walk).isInstanceOf(DatabaseException.Corrupted.class);
     }
 
     private void shareBuckets() {

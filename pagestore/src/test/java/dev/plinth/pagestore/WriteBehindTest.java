@@ -141,5 +141,6 @@ class WriteBehindTest {
         assertThatThrownBy(database::checkpoint)
                 .isInstanceOf(DatabaseException.Failed.class)
                 .hasRootCauseMessage("bad sector");
+        assertThatThrownBy(database::close).hasMessageContaining("lost the commits");
     }
 }

@@ -242,9 +242,7 @@ final class Flusher {
                         generations.close();
                         backend.revisions().closeScratchFiles();
                         isClosed = true;
-                        // Wait even for read transactions that this thread has begun: another
-                        // thread may still be sending a snapshot from one.
-                        database.closeAfterReaders();
+                        closeDatabase();
                     }
                 }
             } finally {
@@ -252,6 +250,19 @@ final class Flusher {
             }
         } finally {
             checkpointLock.unlock();
+        }
+    }
+
+    private void closeDatabase() {
+        try {
+            // Wait even for read transactions that this thread has begun: another thread may still
+            // be sending a snapshot from one.
+            database.closeAfterReaders();
+        } catch (DatabaseException.Corrupted e) {
+            // Known damage has already stopped the writes, and its repair must be able to go on.
+            if (backend.damage() == null) {
+                throw e;
+            }
         }
     }
 }

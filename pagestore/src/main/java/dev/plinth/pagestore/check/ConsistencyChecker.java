@@ -9,7 +9,9 @@ import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
@@ -91,7 +93,7 @@ public final class ConsistencyChecker {
         checkFreePages();
         markFixedPages();
         if (options.startPage() == 0) {
-            checkBucket(meta.root(), /* nestingDepth= */ 0);
+            checkBuckets(meta.root());
             if (!hasUnreadable) {
                 checkUnreached();
             }
@@ -107,7 +109,7 @@ public final class ConsistencyChecker {
                             2,
                             meta.highWaterMark()));
         } else {
-            checkBucket(options.startPage(), /* nestingDepth= */ 0);
+            checkBuckets(options.startPage());
         }
     }
 
@@ -176,20 +178,19 @@ public final class ConsistencyChecker {
 
     // ---------------------------------------------------------------- buckets
 
-    private void checkBucket(long root, int nestingDepth) {
-        if (nestingDepth > Pages.NESTED_DEPTH_MAX) {
-            reportUnreadable(pages.corrupted(root, "buckets nested too deep"));
-            return;
-        }
-        markTree(root);
-        if (searchedForBuckets.contains(root)) {
-            return; // checked before; markTree has reported the second reference
-        }
-        keyOrder.check(root, /* minInclusive= */ null, /* maxExclusive= */ null);
-        List<Long> roots = new ArrayList<>();
-        collectBuckets(root, roots, /* treeDepth= */ 0);
-        for (long child : roots) {
-            checkBucket(child, nestingDepth + 1);
+    /** Checks a bucket and all that are nested in it, to any depth. */
+    private void checkBuckets(long top) {
+        Deque<Long> waiting = new ArrayDeque<>(List.of(top));
+        while (!waiting.isEmpty()) {
+            long root = waiting.pop();
+            markTree(root);
+            if (searchedForBuckets.contains(root)) {
+                continue; // checked before; markTree has reported the second reference
+            }
+            keyOrder.check(root, /* minInclusive= */ null, /* maxExclusive= */ null);
+            List<Long> roots = new ArrayList<>();
+            collectBuckets(root, roots, /* treeDepth= */ 0);
+            roots.reversed().forEach(waiting::push);
         }
     }
 

@@ -151,6 +151,15 @@ public final class CommitBuffer {
         }
     }
 
+    /** Undoes {@link #storeChecksums} after a failed write: the pages then have no checksums. */
+    void forgetChecksums(PageSums sums) {
+        for (int run = 0; run < runCount; run++) {
+            for (int i = 0; i < lengths[run]; i++) {
+                sums.set(firstPages[run] + i, PageSums.NONE);
+            }
+        }
+    }
+
     /** The memory of the last run added. */
     public MemorySegment lastRunSegment() {
         int run = runCount - 1;

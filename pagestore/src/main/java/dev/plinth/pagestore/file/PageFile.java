@@ -6,16 +6,13 @@ import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.walio.io.AllocateMode;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.DurableWrite;
-import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.LockKind;
 import dev.plinth.walio.io.LostPages;
 import dev.plinth.walio.io.Mapping;
 import dev.plinth.walio.io.OpenFlag;
-import dev.plinth.walio.io.PosixException;
 import dev.plinth.walio.io.SideFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -81,6 +78,7 @@ public final class PageFile implements AutoCloseable {
     private final List<Mapping> mappings = new ArrayList<>();
     private final PageCache cache = new PageCache(this);
     private final UnsyncedPages unsynced;
+    private final DiskSpace space;
     private final PageSums checksums;
     private final SavedSums savedSums;
     private final AtomicInteger syncCount = new AtomicInteger();
@@ -113,6 +111,7 @@ public final class PageFile implements AutoCloseable {
         this.options = options;
         this.pageSize = pageSize;
         this.unsynced = new UnsyncedPages(pageSize);
+        this.space = new DiskSpace(disk, directoryOf(path), file, pageSize);
         this.checksums = new PageSums(path, pageSize);
         this.savedSums = new SavedSums(this, checksums);
         this.fileBytes = file.size();
@@ -246,13 +245,12 @@ public final class PageFile implements AutoCloseable {
                     writeNewFile(file, options.pageSize());
                     disk.rename(unfinished, path);
                     disk.syncDirectory(directoryOf(path));
-                    return file;
                 }
             } catch (Throwable e) {
                 file.close();
                 throw e;
             }
-            file.close();
+            file.close(); // the next round opens it under its real name, which errors then have
         }
     }
 
@@ -456,7 +454,7 @@ public final class PageFile implements AutoCloseable {
     }
 
     /** Whether pages up to {@code highWaterMark} fit within the maximum file size. */
-    private boolean hasRoomFor(long highWaterMark) {
+    public boolean hasRoomFor(long highWaterMark) {
         return options.maxSizeBytes() == 0
                 || highWaterMark * pageSize <= Math.max(options.maxSizeBytes(), fileBytes);
     }
@@ -467,37 +465,39 @@ public final class PageFile implements AutoCloseable {
             return false;
         }
         long missing = 2 * highWaterMark * pageSize - fileBytes;
-        try {
-            return missing <= 0
-                    || missing
-                            <= disk.fileSystem(directoryOf(path)).availableBytes()
-                                    - options.allocationStepBytes();
-        } catch (IOException _) {
-            // The commit can do without the answer, and reports a broken disk when it writes.
-            return false;
-        }
+        return missing <= 0 || missing <= space.availableBytes() - options.allocationStepBytes();
     }
 
     /**
      * Extends the file, and then the mapping, for a state of this size, for which {@link
      * #prepareGrowth} must have been called. Like bbolt, adds a spare page, unless the file has its
-     * maximum size.
+     * maximum size. A failure changes no page.
+     *
+     * @param reservePages how many more pages the disk must have room for; see {@link DiskSpace}
      */
-    public void growTo(long highWaterMark) throws IOException {
+    public void growTo(long highWaterMark, long reservePages) throws IOException {
         long wanted = (highWaterMark + 1) * pageSize;
         checkedPages.ensureCapacity(highWaterMark);
         cache.fileGrew();
-        if (wanted > fileBytes && options.syncGrowth()) {
-            long size =
+        boolean resizes = wanted > fileBytes && options.syncGrowth();
+        long preferred = wanted;
+        if (resizes) {
+            preferred =
                     bboltMapBytes <= options.allocationStepBytes()
                             ? Math.max(bboltMapBytes, wanted)
                             : wanted + options.allocationStepBytes();
-            if (options.maxSizeBytes() > 0) {
-                size = Math.min(size, Math.max(options.maxSizeBytes(), fileBytes));
+        }
+        if (options.maxSizeBytes() > 0) {
+            preferred = Math.min(preferred, Math.max(options.maxSizeBytes(), fileBytes));
+        }
+        long needed = Math.min(wanted, preferred);
+        long size = space.allocate(fileBytes, needed, preferred, reservePages * pageSize);
+        if (resizes && size > fileBytes) {
+            file.ftruncate(size);
+            if (options.durability() == Durability.EVERY_COMMIT) {
+                file.fsync();
             }
-            if (size > fileBytes) {
-                extend(size);
-            }
+            fileBytes = size;
         }
         if (wanted > mapping.segment().byteSize()) {
             long length =
@@ -550,30 +550,12 @@ public final class PageFile implements AutoCloseable {
         }
         long size = Math.max(wanted, fileBytes - truncateBytesMax);
         file.ftruncate(size);
+        space.onTruncated(size);
         fileBytes = size;
         writtenEnd = Math.min(writtenEnd, size);
         lockedBytes = Math.min(lockedBytes, size);
         bboltMapBytes = bboltMapSize(path, fileBytes);
         return true;
-    }
-
-    /**
-     * Extends the file to a size. It allocates the blocks too, so that a full disk shows up here
-     * and not in the middle of a commit.
-     */
-    private void extend(long size) throws IOException {
-        try {
-            file.fallocate(AllocateMode.EXTEND, fileBytes, size - fileBytes);
-        } catch (PosixException e) {
-            if (e.errno() != Errno.EOPNOTSUPP && e.errno() != Errno.ENOSYS) {
-                throw e;
-            }
-            file.ftruncate(size);
-        }
-        if (options.durability() == Durability.EVERY_COMMIT) {
-            file.fsync();
-        }
-        fileBytes = size;
     }
 
     private static long bboltMapSize(Path path, long bytes) {
@@ -601,7 +583,15 @@ public final class PageFile implements AutoCloseable {
             if (!checksums.isEmpty()) {
                 buffer.storeChecksums(checksums);
             }
-            calls = buffer.writeTo(file, syncFollows);
+            try {
+                calls = buffer.writeTo(file, syncFollows);
+            } catch (IOException e) {
+                // The pages stay free, with unknown content. A copy of the file must accept that.
+                if (!checksums.isEmpty()) {
+                    buffer.forgetChecksums(checksums);
+                }
+                throw e;
+            }
         }
         long end = 0;
         for (int run = 0; run < buffer.runCount(); run++) {

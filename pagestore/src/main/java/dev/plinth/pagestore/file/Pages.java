@@ -23,12 +23,6 @@ public final class Pages {
      */
     public static final int DEPTH_MAX = 64;
 
-    /**
-     * The limit for the levels of nested buckets and their trees together. If a walk from the root
-     * gets deeper than this, it assumes a cycle.
-     */
-    public static final int NESTED_DEPTH_MAX = 640;
-
     private final MemorySegment map;
     private final int pageSize;
     private final long highWaterMark;

@@ -121,7 +121,7 @@ public final class WriterLock {
         permit.release();
     }
 
-    private boolean isAcquiredByThisThread() {
+    public boolean isAcquiredByThisThread() {
         return Thread.currentThread().equals(acquirer);
     }
 }

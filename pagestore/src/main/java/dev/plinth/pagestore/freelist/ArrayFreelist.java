@@ -6,29 +6,30 @@ package dev.plinth.pagestore.freelist;
  * the same operations produce the same file.
  */
 public final class ArrayFreelist extends Freelist {
-    /** No page before this one is free. */
-    private long searchStart;
+    private final LowestRuns lowestRuns = new LowestRuns();
 
     @Override
     long take(long pageCount) {
-        if (pageCount > freeCount()) {
-            return 0;
-        }
-        searchStart = freeSet().next(searchStart);
-        long first = freeSet().findRun(searchStart, pageCount);
+        long first = pageCount > freeCount() ? 0 : lowestRun(pageCount);
         return first == 0 ? 0 : removeFromFree(first, pageCount);
+    }
+
+    private long lowestRun(long pageCount) {
+        long first = freeSet().findRun(lowestRuns.searchStart(pageCount), pageCount);
+        lowestRuns.onFound(pageCount, first);
+        return first;
     }
 
     @Override
     void onBecameFree(long[] pages) {
         if (pages.length > 0) {
-            searchStart = Math.min(searchStart, pages[0]);
+            lowestRuns.onBecameFree(pages[0]);
         }
     }
 
     @Override
     public boolean hasRunBelow(long end, long pageCount) {
-        long first = freeSet().findRun(searchStart, pageCount);
+        long first = lowestRun(pageCount);
         return first != 0 && first + pageCount <= end;
     }
 

@@ -21,6 +21,12 @@ import org.jspecify.annotations.Nullable;
  *       free neighbour.
  * </ol>
  *
+ * <p>Pages that are spread over the whole file would break up every long run, and each large value
+ * would extend the file. Two rules prevent that. The search returns to the start of the file once
+ * it has passed the tolerated number of free pages ({@link #limitSpread}). And if a node has found
+ * no run, and further ones like it could exceed that number, commits take the lowest pages that
+ * fit, as bbolt does.
+ *
  * <p>The <em>stored list</em> is the copy of this list in the file. It needs a long run in every
  * commit. Two such runs are reserved and take turns. Otherwise, small allocations would break them
  * up, and the file would grow by a new run every time. When the list goes into a run that contained
@@ -79,6 +85,25 @@ public final class BitmapFreelist extends Freelist {
     /** For larger files (above 64 GiB), {@link StoredFreelistMirror} would take too much memory. */
     private static final long LISTED_PAGES_MAX = 1 << 24;
 
+    /**
+     * By how many times its length a long run may extend the file: for the old and the new version
+     * of its node, and again until the pages between the earlier ones are free.
+     */
+    private static final long GROWTH_PER_MISSING_RUN = 4;
+
+    private final LowestRuns lowestRuns = new LowestRuns();
+
+    /** Pages from here on are only taken if no lower ones fit. */
+    private long spreadEnd = Long.MAX_VALUE;
+
+    private long sparePages = Long.MAX_VALUE;
+
+    /**
+     * The longest run that a node has not found while too many pages were free. Commits take the
+     * lowest pages unless this is 0.
+     */
+    private long missingRunLength;
+
     /** The runs reserved for the stored list. The second one has the newer list. */
     private final ListRun[] listRuns = {new ListRun(), new ListRun()};
 
@@ -129,14 +154,27 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
+    public void limitSpread(long occupiedPages, long sparePages) {
+        this.sparePages = sparePages;
+        if (!mayExceedSparePages(missingRunLength)) {
+            missingRunLength = 0;
+        }
+        spreadEnd = missingRunLength > 0 ? 0 : occupiedPages + sparePages;
+    }
+
+    private boolean mayExceedSparePages(long runLength) {
+        return freeCount() + GROWTH_PER_MISSING_RUN * runLength > sparePages;
+    }
+
+    @Override
     public void prepare(long pages, long sparePagesMax) {
         growing = false;
         avoidsSinglePages = false;
-        if (pages <= 1) {
+        if (pages <= 1 || spreadEnd == 0) {
             return;
         }
         long first = nextRun(pages);
-        if (first != 0) {
+        if (first != 0 && first < spreadEnd) {
             cursor = first;
         } else {
             avoidsSinglePages =
@@ -181,7 +219,11 @@ public final class BitmapFreelist extends Freelist {
     @Override
     long take(long pages) {
         hasMultiPageAllocations |= pages > 1;
-        return takeNext(pages);
+        long first = takeNext(pages);
+        if (first == 0 && pages > 1 && mayExceedSparePages(pages)) {
+            missingRunLength = Math.max(missingRunLength, pages);
+        }
+        return first;
     }
 
     private long takeNext(long pages) {
@@ -192,7 +234,7 @@ public final class BitmapFreelist extends Freelist {
         if (pages == 1 && avoidsSinglePages && !freeSet().contains(cursor)) {
             first = nextRun(/* pages= */ 2);
         }
-        if (first == 0) {
+        if (first == 0 || first >= spreadEnd) {
             first = nextRun(pages);
         }
         if (first == 0) {
@@ -202,15 +244,27 @@ public final class BitmapFreelist extends Freelist {
         return removeFromFree(first, pages);
     }
 
-    /** The next run of this length from the cursor on, or else from the start; 0 if none exists. */
+    /**
+     * The next run of this length between the cursor and {@link #spreadEnd}, or else the lowest
+     * one; 0 if none exists.
+     */
     private long nextRun(long pages) {
-        long first = search(cursor, pages);
-        if (first == 0 && cursor > 2) {
-            first = search(/* from= */ 2, pages);
+        long first = 0;
+        if (cursor < spreadEnd) {
+            first = search(Math.max(cursor, lowestRuns.searchStart(pages)), pages);
+        }
+        if (first == 0 || first >= spreadEnd) {
+            first = lowestRun(pages);
         }
         if (first == 0) {
             unavailableRunLength = Math.min(unavailableRunLength, pages);
         }
+        return first;
+    }
+
+    private long lowestRun(long pages) {
+        long first = search(lowestRuns.searchStart(pages), pages);
+        lowestRuns.onFound(pages, first);
         return first;
     }
 
@@ -249,6 +303,7 @@ public final class BitmapFreelist extends Freelist {
             run.first = first;
             run.end = first + pages;
             run.markAllStale();
+            lowestRuns.forget(); // the run's old pages are no longer reserved
         }
         listRuns[0] = run == newer ? older : newer;
         listRuns[1] = run;
@@ -397,6 +452,9 @@ public final class BitmapFreelist extends Freelist {
 
     @Override
     void onBecameFree(long[] pages) {
+        if (pages.length > 0) {
+            lowestRuns.onBecameFree(pages[0]);
+        }
         // Each freed page may have created a run of a length that was missing. Measure each run
         // once.
         long measuredEnd = 0;
@@ -411,7 +469,7 @@ public final class BitmapFreelist extends Freelist {
 
     @Override
     public boolean hasRunBelow(long end, long pages) {
-        long first = search(/* from= */ 2, pages);
+        long first = lowestRun(pages);
         return first != 0 && first + pages <= end;
     }
 
@@ -422,6 +480,8 @@ public final class BitmapFreelist extends Freelist {
     @Override
     public void preferLowest() {
         cursor = 2;
+        spreadEnd = Long.MAX_VALUE;
+        lowestRuns.forget();
         growing = false;
         avoidsSinglePages = false;
         storedList = null;

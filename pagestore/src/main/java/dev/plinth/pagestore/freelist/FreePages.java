@@ -23,6 +23,9 @@ public final class FreePages {
     private final long[] reachedBitmap;
     private long reachedCount;
 
+    /** The pages to visit, the next one last. Buckets nest too deep for the thread's stack. */
+    private final LongList waiting = new LongList();
+
     private FreePages(Pages pages) {
         this.pages = pages;
         this.mappedFile = pages.map();
@@ -112,7 +115,7 @@ public final class FreePages {
             throw pages.corrupted(pages.readableEnd(), "page beyond the end of the file");
         }
         FreePages walk = new FreePages(pages);
-        walk.markTree(meta.root(), /* depth= */ 0);
+        walk.markTrees(meta.root());
         long freeCount = meta.highWaterMark() - 2 - walk.reachedCount;
         long[] free = new long[Math.toIntExact(freeCount)];
         int at = 0;
@@ -128,34 +131,41 @@ public final class FreePages {
         return (reachedBitmap[(int) (page >>> 6)] & 1L << page) != 0;
     }
 
-    private void markTree(long page, int depth) {
-        long offset = pages.locate(page);
-        if (depth > Pages.NESTED_DEPTH_MAX) {
-            throw pages.corrupted(page, "tree too deep: its pages form a cycle");
+    /** A cycle ends the walk like any other second reference to a page. */
+    private void markTrees(long root) {
+        waiting.add(root);
+        while (waiting.size() > 0) {
+            long page = waiting.get(waiting.size() - 1);
+            waiting.truncate(waiting.size() - 1);
+            markPage(page);
         }
+    }
+
+    private void markPage(long page) {
+        long offset = pages.locate(page);
         mark(page, pages.runLength(offset));
         int count = PageHeader.count(mappedFile, offset);
         if (PageHeader.isLeaf(mappedFile, offset)) {
-            for (int i = 0; i < count; i++) {
+            for (int i = count - 1; i >= 0; i--) {
                 long element = LeafPage.element(offset, i);
                 if (LeafPage.isBucket(mappedFile, element)) {
-                    markNestedBucket(page, element, depth);
+                    addNestedBucket(page, element);
                 }
             }
         } else {
-            for (int i = 0; i < count; i++) {
-                markTree(BranchPage.child(mappedFile, BranchPage.element(offset, i)), depth + 1);
+            for (int i = count - 1; i >= 0; i--) {
+                waiting.add(BranchPage.child(mappedFile, BranchPage.element(offset, i)));
             }
         }
     }
 
-    private void markNestedBucket(long page, long element, int depth) {
+    private void addNestedBucket(long page, long element) {
         if (LeafPage.valueSize(mappedFile, element) < BucketHeader.SIZE) {
             throw pages.corrupted(page, "bucket value is shorter than its header");
         }
         long root = BucketHeader.root(mappedFile, LeafPage.valueOffset(mappedFile, element));
         if (root != 0) { // otherwise, the bucket is stored in this page
-            markTree(root, depth + 1);
+            waiting.add(root);
         }
     }
 

@@ -37,6 +37,11 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     private final PageSet freeSet = new PageSet();
     private long freeCount;
     private long pendingCount;
+    private long examinedTransactions;
+
+    /** Whether the open transaction has entries in {@link #allocatedBy}. */
+    private boolean hasAllocated;
+
     private int nextPruneSize = PRUNE_SIZE_MIN;
 
     /** Pages freed by one transaction, with the transactions that had allocated them. */
@@ -52,6 +57,11 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     }
 
     Freelist() {}
+
+    /** How often a release has looked at the pending pages of a transaction. For tests. */
+    public final long examinedTransactions() {
+        return examinedTransactions;
+    }
 
     public final long freeCount() {
         return freeCount;
@@ -94,6 +104,15 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      * list that always uses them.
      */
     public void preferLowest() {}
+
+    /**
+     * Says how far the next commit may spread its pages over the file. Call it before {@link
+     * #prepare}.
+     *
+     * @param occupiedPages how many pages are used or pending
+     * @param sparePages how many free pages are tolerated among them
+     */
+    public void limitSpread(long occupiedPages, long sparePages) {}
 
     /**
      * Announces that a commit will allocate about this many pages, preferably adjacent ones.
@@ -208,12 +227,14 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             removeFromStoredList(page);
         }
         allocatedBy.put(first, txid);
+        hasAllocated = true;
         return first;
     }
 
     /** Records that a transaction allocated a run by extending the file. */
     public final void recordGrowth(long txid, long first) {
         allocatedBy.put(first, txid);
+        hasAllocated = true;
     }
 
     /** Makes a run from {@link #allocate} free again, after its transaction has failed. */
@@ -278,7 +299,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             }
             pendingCount -= entry.pages.size();
         }
-        allocatedBy.removeValue(txid);
+        if (hasAllocated) { // this reads the whole map
+            allocatedBy.removeValue(txid);
+        }
     }
 
     /**
@@ -287,6 +310,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      * @param snapshots txids of the states still being read, ascending; may contain duplicates
      */
     public final void releasePending(long[] snapshots) {
+        hasAllocated = false;
         if (snapshots.length == 0) {
             releaseUpTo(Long.MAX_VALUE);
             forgetOldAllocations(Long.MAX_VALUE);
@@ -338,11 +362,12 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             return;
         }
         LongList released = new LongList();
-        var range = pending.subMap(begin, true, end, true).values().iterator();
+        var range = pending.subMap(begin, true, end, true).descendingMap().values().iterator();
         while (range.hasNext()) {
             Pending entry = range.next();
+            examinedTransactions++;
             if (entry.lastReleaseBegin == begin) {
-                continue;
+                break; // the call that has looked at this one has looked at all older ones too
             }
             int kept = 0;
             for (int i = 0; i < entry.pages.size(); i++) {

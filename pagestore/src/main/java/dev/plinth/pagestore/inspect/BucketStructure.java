@@ -1,8 +1,10 @@
 package dev.plinth.pagestore.inspect;
 
-import dev.plinth.pagestore.file.Pages;
+import dev.plinth.pagestore.tree.BucketPath;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 
 /**
@@ -15,31 +17,51 @@ import java.util.List;
 public record BucketStructure(byte[] name, long keyCount, List<BucketStructure> children) {
     /** Reads the structure of all buckets, starting at the root bucket's root page. */
     static BucketStructure of(TreeWalk walk, long rootPage) {
-        return of(
-                walk,
-                "root".getBytes(StandardCharsets.UTF_8),
-                TreeWalk.Root.at(rootPage),
-                rootPage,
-                /* depth= */ 0);
+        // Buckets nest too deep for the thread's stack.
+        Deque<Unfinished> enclosing = new ArrayDeque<>();
+        byte[] rootName = "root".getBytes(StandardCharsets.UTF_8);
+        Unfinished current =
+                new Unfinished(walk, rootName, TreeWalk.Root.at(rootPage), BucketPath.TOP);
+        while (true) {
+            Child child = current.unread.poll();
+            if (child != null) {
+                enclosing.push(current);
+                BucketPath path = current.path.child(child.name, child.root.page(), walk.pages());
+                current = new Unfinished(walk, child.name, child.root, path);
+                continue;
+            }
+            var done = new BucketStructure(current.name, current.keys, List.copyOf(current.read));
+            if (enclosing.isEmpty()) {
+                return done;
+            }
+            current = enclosing.pop();
+            current.read.add(done);
+        }
     }
 
-    private static BucketStructure of(
-            TreeWalk walk, byte[] name, TreeWalk.Root root, long pageForError, int depth) {
-        if (depth > Pages.DEPTH_MAX) {
-            throw walk.pages().corrupted(pageForError, "buckets nested too deep");
+    @SuppressWarnings("ArrayRecordComponent") // never compared
+    private record Child(byte[] name, TreeWalk.Root root) {}
+
+    /** A bucket whose own keys are counted, but whose nested buckets are not all read yet. */
+    private static final class Unfinished {
+        final byte[] name;
+        final BucketPath path;
+        final Deque<Child> unread = new ArrayDeque<>();
+        final List<BucketStructure> read = new ArrayList<>();
+        long keys;
+
+        Unfinished(TreeWalk walk, byte[] name, TreeWalk.Root root, BucketPath path) {
+            this.name = name;
+            this.path = path;
+            walk.forEachElement(
+                    root,
+                    entry -> {
+                        if (entry.isBucket()) {
+                            unread.add(new Child(entry.key(), entry.bucketRoot()));
+                        } else {
+                            keys++;
+                        }
+                    });
         }
-        List<BucketStructure> children = new ArrayList<>();
-        long[] keys = new long[1];
-        walk.forEachElement(
-                root,
-                entry -> {
-                    if (entry.isBucket()) {
-                        TreeWalk.Root child = entry.bucketRoot();
-                        children.add(of(walk, entry.key(), child, child.page(), depth + 1));
-                    } else {
-                        keys[0]++;
-                    }
-                });
-        return new BucketStructure(name, keys[0], List.copyOf(children));
     }
 }

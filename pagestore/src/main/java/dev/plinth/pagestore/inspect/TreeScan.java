@@ -9,24 +9,23 @@ import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.pagestore.inspect.TreePages.TreePage;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
 import java.util.BitSet;
+import java.util.Deque;
 
 /**
  * Visits every page of all buckets' trees in a database file once, and continues after unreadable
  * pages. Needs one bit of memory per page of the file.
  */
 final class TreeScan {
-    /**
-     * Limit for the levels of all nested trees together, since this class calls itself for each
-     * one. Real files have a few nested buckets at most.
-     */
-    private static final int LEVEL_MAX = 4 * Pages.DEPTH_MAX;
-
     private final Pages pages;
     private final MemorySegment map;
     private final TreePages visitor;
     private final BitSet seen = new BitSet();
     private int topLevelBuckets;
+
+    /** The visits still to make. Buckets nest too deep for the thread's stack. */
+    private final Deque<Runnable> waiting = new ArrayDeque<>();
 
     TreeScan(Pages pages, TreePages visitor) {
         this.pages = pages;
@@ -36,10 +35,14 @@ final class TreeScan {
 
     void run(long root) {
         visitPage(root, TreePages.ROOT_BUCKET, /* level= */ 0);
+        while (!waiting.isEmpty()) {
+            waiting.pop().run();
+        }
     }
 
     /**
-     * Visits a page and all pages below it. {@code bucket} is the index of its top-level bucket.
+     * Visits a page, and queues those below it. {@code bucket} is the index of its top-level
+     * bucket.
      */
     private void visitPage(long page, int bucket, int level) {
         long offset;
@@ -50,7 +53,7 @@ final class TreeScan {
             return;
         }
         // The set of seen pages takes only ints.
-        if (page > Integer.MAX_VALUE || level > LEVEL_MAX) {
+        if (page > Integer.MAX_VALUE) {
             visitor.unreadable(page);
             return;
         }
@@ -80,8 +83,9 @@ final class TreeScan {
                         /* keys= */ 0,
                         overflow,
                         usedBytes));
-        for (int i = 0; i < count; i++) {
-            visitPage(BranchPage.child(map, BranchPage.element(offset, i)), bucket, level + 1);
+        for (int i = count - 1; i >= 0; i--) {
+            long child = BranchPage.child(map, BranchPage.element(offset, i));
+            waiting.push(() -> visitPage(child, bucket, level + 1));
         }
     }
 
@@ -107,10 +111,10 @@ final class TreeScan {
                         count - buckets,
                         overflow,
                         usedBytes));
-        for (int i = 0; buckets > 0 && i < count; i++) {
+        for (int i = count - 1; buckets > 0 && i >= 0; i--) {
             long element = LeafPage.element(offset, i);
             if (LeafPage.isBucket(map, element)) {
-                visitBucket(page, element, bucket, level);
+                waiting.push(() -> visitBucket(page, element, bucket, level));
             }
         }
     }

@@ -27,8 +27,9 @@ import java.util.function.Consumer;
  * @param sparePercent how many free pages to tolerate for faster commits, as a percentage of the
  *     used pages. With {@link Durability#EVERY_COMMIT}, a commit that finds too few adjacent free
  *     pages extends the file instead of using scattered pages, until this limit is reached. It does
- *     so only if the disk and {@code maxSizeBytes} would let the file double. Has no effect with
- *     {@link FreelistKind#ARRAY}
+ *     so only if the disk and {@code maxSizeBytes} would let the file double. With any durability,
+ *     commits spread their pages over at most this many free ones, which leaves the others for
+ *     large values. Has no effect with {@link FreelistKind#ARRAY}
  * @param syncGrowth resize and sync the file when it grows, as bbolt does by default
  * @param strict check the whole file in each commit, before the commit becomes durable
  * @param verifyKeyOrder when a page is first read, reject it if its keys are out of order

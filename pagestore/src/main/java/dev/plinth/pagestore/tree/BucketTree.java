@@ -9,12 +9,15 @@ import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.pagestore.format.ValueSource;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,6 +68,13 @@ public final class BucketTree {
 
     /** Counts changes, so that cursors know when to find their position again. */
     private int changeCount;
+
+    private @Nullable LeafDivision division;
+
+    /** The bucket that contains this one; null for the root bucket and in a read transaction. */
+    private @Nullable BucketTree parent;
+
+    private boolean isDeleted;
 
     private BucketTree(
             Pages pages,
@@ -129,6 +139,25 @@ public final class BucketTree {
 
     public boolean isWritable() {
         return space != null;
+    }
+
+    /** Whether this transaction has deleted the bucket, or one that contains it. */
+    public boolean isDeleted() {
+        return isDeleted;
+    }
+
+    /** Whether this bucket is the other one or inside it. Only for write transactions. */
+    public boolean isWithin(BucketTree other) {
+        if (other.openChildren.isEmpty()) {
+            return this == other;
+        }
+        for (BucketTree tree = this; tree != null; tree = tree.parent) {
+            space().counters.steps++;
+            if (tree == other) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Root page of the committed tree; 0 for an inline bucket. */
@@ -342,8 +371,31 @@ public final class BucketTree {
                 lastLeaf = leaf;
                 hasGrownAtEnd = true;
             }
+            if (leaf.count() == 1) {
+                leaf.reportEmptiness();
+            }
+            divideIfCostly(leaf, /* moved= */ leaf.count() + index);
         }
+        space().hasPuts = true;
         changeCount++;
+    }
+
+    private void divideIfCostly(PageNode leaf, int moved) {
+        if (moved > LeafDivision.MOVES_MAX) {
+            if (division == null) {
+                division = new LeafDivision();
+            }
+            division.divide(leaf);
+            lastLeaf = null;
+        }
+    }
+
+    /** Undoes the {@link LeafDivision}, whose parts a commit must not see. */
+    void joinDividedLeaves() {
+        if (division != null) {
+            division.joinAll();
+            lastLeaf = null;
+        }
     }
 
     /**
@@ -378,7 +430,11 @@ public final class BucketTree {
         if (found.index() >= 0) {
             PageNode leaf = found.loadLeaf(this);
             leaf.remove(found.index());
-            setUnbalanced(leaf);
+            setUnbalanced(leaf.undivided());
+            if (leaf.count() == 0) {
+                leaf.reportEmptiness();
+            }
+            divideIfCostly(leaf, /* moved= */ leaf.count() - found.index());
             changeCount++;
         }
     }
@@ -431,16 +487,21 @@ public final class BucketTree {
                         entry.valueOffset(),
                         entry.valueSize());
         if (space != null) {
-            openChildren.put(name.clone(), child);
+            addOpenChild(name, child);
         }
         return child;
+    }
+
+    private void addOpenChild(byte[] name, BucketTree child) {
+        openChildren.put(name.clone(), child);
+        child.parent = this;
     }
 
     /** Creates an empty inline nested bucket. The caller must check that the name is free. */
     public BucketTree createChild(byte[] name) {
         put(name, name.length, emptyInlineBucket(), /* isBucket= */ true);
         BucketTree child = createEmpty(pages, space());
-        openChildren.put(name.clone(), child);
+        addOpenChild(name, child);
         return child;
     }
 
@@ -461,7 +522,7 @@ public final class BucketTree {
     /** Attaches a detached tree under a name. */
     public void attachChild(byte[] name, BucketTree child) {
         put(name, name.length, emptyInlineBucket(), /* isBucket= */ true);
-        openChildren.put(name.clone(), child);
+        addOpenChild(name, child);
     }
 
     /** The value of an empty inline bucket, until the commit writes the real one. */
@@ -483,29 +544,27 @@ public final class BucketTree {
         if (child == null) {
             throw new IllegalStateException("no such bucket");
         }
-        child.freeAll(sink, /* nesting= */ 0);
+        Deque<BucketTree> waiting = new ArrayDeque<>(List.of(child));
+        while (!waiting.isEmpty()) {
+            BucketTree tree = waiting.pop();
+            // If the buckets of a damaged file contain each other, the sink refuses to free a page
+            // for the second time.
+            tree.freePages(sink);
+            tree.openAllChildren();
+            waiting.addAll(tree.openChildren.values());
+            tree.isDeleted = true;
+        }
         openChildren.remove(name);
         remove(descend(name, name.length, /* mayBeBucket= */ true));
     }
 
-    private void freeAll(PageSink sink, int nesting) {
-        if (nesting > Pages.NESTED_DEPTH_MAX) {
-            throw pages.corrupted(rootPage, "buckets contain each other");
-        }
+    private void openAllChildren() {
         TreeCursor cursor = new TreeCursor(this);
-        List<byte[]> names = new ArrayList<>();
         for (boolean more = cursor.first(); more; more = cursor.next()) {
             if (cursor.isBucket()) {
-                names.add(cursor.keyBytes());
+                var _ = openChild(cursor.keyBytes());
             }
         }
-        for (byte[] name : names) {
-            BucketTree child = openChild(name);
-            if (child != null) {
-                child.freeAll(sink, nesting + 1);
-            }
-        }
-        freePages(sink);
     }
 
     /** Frees the pages of the committed tree, except those that a merge has already freed. */
@@ -516,7 +575,6 @@ public final class BucketTree {
         } else if (rootPage != INLINE) {
             freeCommittedSubtree(rootPage, sink, /* depth= */ 0);
         }
-        rootPage = INLINE;
     }
 
     private void freeLoadedSubtree(PageNode node, PageSink sink, int depth) {
@@ -564,10 +622,10 @@ public final class BucketTree {
 
     /** Merges nodes that became too small, in this bucket and all open nested buckets. */
     public void rebalance(PageSink sink) {
-        Rebalance.run(this, sink);
-        for (BucketTree child : openChildren.values()) {
-            child.rebalance(sink);
-        }
+        forEachOpenTree(tree -> {
+            tree.joinDividedLeaves();
+            Rebalance.run(tree, sink);
+        });
     }
 
     /** Writes all changed pages of this bucket and all open nested buckets. */
@@ -577,11 +635,25 @@ public final class BucketTree {
 
     /** An estimate of how many pages {@link #spill} will allocate. */
     public long estimatePages() {
-        long pages = root == null ? 0 : root.estimatePages(fillPercent);
-        for (BucketTree child : openChildren.values()) {
-            pages += child.estimatePages();
+        long[] sum = {0};
+        forEachOpenTree(tree ->
+                sum[0] += tree.root == null ? 0 : tree.root.estimatePages(tree.fillPercent));
+        return sum[0];
+    }
+
+    /** Visits this bucket and all open ones in it, without recursion: they nest to any depth. */
+    private void forEachOpenTree(Consumer<BucketTree> action) {
+        Deque<BucketTree> waiting = new ArrayDeque<>();
+        for (BucketTree tree = this; tree != null; tree = waiting.poll()) {
+            action.accept(tree);
+            for (BucketTree child : tree.openChildren.values()) {
+                waiting.add(child);
+            }
         }
-        return pages;
+    }
+
+    void setInline() {
+        rootPage = INLINE;
     }
 
     void setRootPage(long page) {

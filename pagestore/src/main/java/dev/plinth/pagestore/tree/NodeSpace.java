@@ -34,6 +34,8 @@ public final class NodeSpace {
     /** Whether nodes must be divided into exactly the pages that bbolt would write. */
     final boolean followsBbolt;
 
+    boolean hasPuts;
+
     private final List<ValueSource> sources = new ArrayList<>();
 
     public NodeSpace(Pages pages, ByteArena arena, TreeCounters counters, boolean followsBbolt) {
@@ -41,6 +43,11 @@ public final class NodeSpace {
         this.arena = arena;
         this.counters = counters;
         this.followsBbolt = followsBbolt;
+    }
+
+    /** Whether the transaction has inserted or replaced any element so far. */
+    public boolean hasPuts() {
+        return hasPuts;
     }
 
     /** Stores a leaf element, and returns its place. */

@@ -1,5 +1,7 @@
 package dev.plinth.pagestore.tree;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
@@ -7,6 +9,7 @@ import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -91,6 +94,15 @@ final class PageNode {
 
     /** The node was merged into a sibling or removed from its parent. */
     boolean dropped;
+
+    /** The node is one of the parts of a {@linkplain LeafDivision divided} leaf. */
+    boolean isPart;
+
+    /**
+     * The children below which this transaction has deleted all elements; null if there never were
+     * any. They stay until the commit, and cursors pass over them. The commit does not update this.
+     */
+    private @Nullable BitSet emptyChildren;
 
     private PageNode(NodeSpace space, boolean leaf, int capacity) {
         this.space = space;
@@ -399,6 +411,7 @@ final class PageNode {
         ensureElementList();
         ensureCapacity(count + 1);
         int tail = count - index;
+        space.counters.steps += tail;
         if (tail > 0) {
             System.arraycopy(elementPlaces, index, elementPlaces, index + 1, tail);
             if (!leaf) {
@@ -441,12 +454,126 @@ final class PageNode {
         ensureElementList();
         dataBytes -= dataBytes(index);
         int tail = count - index - 1;
+        space.counters.steps += tail;
         System.arraycopy(elementPlaces, index + 1, elementPlaces, index, tail);
         if (!leaf) {
             System.arraycopy(childNodes, index + 1, childNodes, index, tail);
             childNodes[count - 1] = null;
         }
         count--;
+    }
+
+    /** Whether no leaf at or below this node has an element. */
+    boolean isEmpty() {
+        return nextOccupied(0) >= count;
+    }
+
+    /** The first index from this one on that is not an empty child. It may be past the end. */
+    int nextOccupied(int index) {
+        return emptyChildren == null ? index : emptyChildren.nextClearBit(index);
+    }
+
+    /** The last index up to this one that is not an empty child; negative if there is none. */
+    int previousOccupied(int index) {
+        return emptyChildren == null || index < 0 ? index : emptyChildren.previousClearBit(index);
+    }
+
+    /** Tells the parents that this leaf has lost its last element, or got its first. */
+    void reportEmptiness() {
+        PageNode node = this;
+        for (PageNode above = parent; above != null; node = above, above = above.parent) {
+            boolean wasEmpty = above.isEmpty();
+            above.setChildEmpty(above.indexOf(node), node.isEmpty());
+            if (above.isEmpty() == wasEmpty) {
+                return;
+            }
+        }
+    }
+
+    private void setChildEmpty(int index, boolean isEmpty) {
+        if (emptyChildren == null) {
+            emptyChildren = new BitSet();
+        }
+        emptyChildren.set(index, isEmpty);
+    }
+
+    /** Turns this node into a branch whose only child has its elements. Returns that child. */
+    PageNode moveContentToOnlyChild() {
+        PageNode child = part(0, count);
+        leaf = false;
+        count = 0;
+        dataBytes = 0;
+        elementPlaces = new long[FIRST_CAPACITY];
+        childNodes = new @Nullable PageNode[FIRST_CAPACITY];
+        // The first child also gets keys below its present ones, so its key in the branch is empty.
+        insertPart(0, child, /* keySize= */ 0);
+        findEmptyChildren();
+        return child;
+    }
+
+    /**
+     * Replaces this part in its parent with several parts of at least {@code size} elements.
+     * Returns the parent.
+     */
+    PageNode divideIntoSiblings(int size) {
+        PageNode above = requireNonNull(parent);
+        int index = above.indexOf(this);
+        above.remove(index);
+        for (int from = 0, to; from < count; from = to) {
+            to = count - from < 2 * size ? count : from + size;
+            PageNode part = part(from, to);
+            part.keyInParent = from == 0 ? keyInParent : keyPlace(from);
+            above.insertPart(index++, part, from == 0 ? keyInParentSize : keySize(from));
+        }
+        above.findEmptyChildren();
+        return above;
+    }
+
+    /** A new node with the elements {@code [from, to)}, which adopts their children. */
+    private PageNode part(int from, int to) {
+        PageNode part = new PageNode(space, leaf, /* capacity= */ 0);
+        part.isPart = true;
+        part.hasElementList = true;
+        part.count = to - from;
+        part.elementPlaces = Arrays.copyOfRange(elementPlaces, from, to);
+        if (!leaf) {
+            part.childNodes = Arrays.copyOfRange(childNodes, from, to);
+            part.adopt(0, part.count);
+            part.findEmptyChildren();
+        }
+        // Only the sum over all parts is ever needed, so the first one takes all bytes. That saves
+        // reading each element.
+        if (from == 0) {
+            part.dataBytes = dataBytes;
+            part.hasNewLargeValue = hasNewLargeValue;
+        }
+        space.counters.steps += part.count;
+        return part;
+    }
+
+    private void insertPart(int index, PageNode part, int keySize) {
+        insert(index, space.storeBranchElement(part.keyInParent, keySize, /* child= */ 0));
+        childNodes[index] = part;
+        part.parent = this;
+        part.keyInParentSize = keySize;
+    }
+
+    private void findEmptyChildren() {
+        emptyChildren = null;
+        for (int i = 0; i < count; i++) {
+            if (readChild(i).isEmpty()) {
+                setChildEmpty(i, /* isEmpty= */ true);
+            }
+        }
+    }
+
+    /** The leaf that this node is a part of, or else the node itself. */
+    PageNode undivided() {
+        PageNode node = this;
+        while (node.isPart) {
+            node = requireNonNull(node.parent);
+        }
+        return node;
     }
 
     /** Appends all elements of the right sibling, and adopts its children. */
@@ -462,6 +589,8 @@ final class PageNode {
         }
         count += right.count;
         dataBytes += right.dataBytes;
+        hasNewLargeValue |= right.hasNewLargeValue;
+        space.counters.steps += right.count;
     }
 
     /** Replaces this node's content with that of its only child. */
@@ -473,6 +602,7 @@ final class PageNode {
         elementPlaces = child.elementPlaces;
         childNodes = child.childNodes;
         dataBytes = child.dataBytes;
+        hasNewLargeValue |= child.hasNewLargeValue;
         if (!leaf) {
             adopt(0, count);
         }

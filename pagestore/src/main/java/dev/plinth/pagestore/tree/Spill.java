@@ -3,6 +3,9 @@ package dev.plinth.pagestore.tree;
 import dev.plinth.pagestore.format.BucketHeader;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Iterator;
 import java.util.Map;
 
 /**
@@ -28,12 +31,37 @@ final class Spill {
         this.split = new Split(tree);
     }
 
-    static void run(BucketTree tree, PageSink sink) {
-        for (Map.Entry<byte[], BucketTree> child : tree.openChildren().entrySet()) {
-            spillNestedBucket(tree, child.getKey(), child.getValue(), sink);
+    /** A bucket that is written once its remaining nested buckets are. */
+    @SuppressWarnings("ArrayRecordComponent") // never compared
+    private record Waiting(
+            byte[] name, BucketTree tree, Iterator<Map.Entry<byte[], BucketTree>> children) {
+        Waiting(byte[] name, BucketTree tree) {
+            this(name, tree, tree.openChildren().entrySet().iterator());
         }
+    }
+
+    static void run(BucketTree top, PageSink sink) {
+        // Buckets nest to any depth, so the thread's stack cannot hold the path.
+        Deque<Waiting> path = new ArrayDeque<>();
+        Waiting current = new Waiting(new byte[0], top);
+        while (current.children.hasNext() || !path.isEmpty()) {
+            if (current.children.hasNext()) {
+                Map.Entry<byte[], BucketTree> child = current.children.next();
+                path.push(current);
+                current = new Waiting(child.getKey(), child.getValue());
+            } else {
+                spillNestedBucket(path.element().tree, current.name, current.tree, sink);
+                current = path.pop();
+            }
+        }
+        spillOwnNodes(top, sink);
+    }
+
+    private static void spillOwnNodes(BucketTree tree, PageSink sink) {
         PageNode root = tree.loadedRoot();
         if (root != null) { // otherwise, this tree has not changed
+            // In a damaged tree, the put of a bucket's header can miss its key and divide a leaf.
+            tree.joinDividedLeaves();
             tree.setRootPage(new Spill(tree, tree.space(), sink).spillRoot(root));
         }
     }
@@ -42,10 +70,11 @@ final class Spill {
             BucketTree parent, byte[] name, BucketTree child, PageSink sink) {
         if (isInlineable(child)) {
             child.freePages(sink);
+            child.setInline();
             parent.put(name, name.length, inlineValue(child), /* isBucket= */ true);
             return;
         }
-        run(child, sink);
+        spillOwnNodes(child, sink);
         if (child.loadedRoot() != null) {
             byte[] header = new byte[BucketHeader.SIZE];
             MemorySegment segment = MemorySegment.ofArray(header);

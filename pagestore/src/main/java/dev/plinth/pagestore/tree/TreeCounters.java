@@ -30,6 +30,12 @@ public final class TreeCounters {
      */
     public long copies;
 
+    /**
+     * The work that could grow faster than the number of operations: the elements that changes have
+     * moved within nodes, the nodes that cursors have entered, and the buckets visited in walks.
+     */
+    public long steps;
+
     public void add(TreeCounters other) {
         pageCount += other.pageCount;
         pageBytes += other.pageBytes;
@@ -45,5 +51,6 @@ public final class TreeCounters {
         syncNanos += other.syncNanos;
         descents += other.descents;
         copies += other.copies;
+        steps += other.steps;
     }
 }

@@ -56,9 +56,6 @@ public final class TreeCursor {
      */
     private int remainingInLeaf;
 
-    /** Whether the last seek found exactly its key. */
-    private boolean seekFoundKey;
-
     /**
      * The key at the current position, to find it again after a change. Only used in trees that can
      * change.
@@ -94,19 +91,45 @@ public final class TreeCursor {
 
     public boolean first() {
         pushRoot();
+        if (isEmptyNode(0)) {
+            return stayBeforeAllKeys();
+        }
         descendFirst();
-        return count(depth - 1) > 0 ? setCurrentElement() : stepForward();
+        return count(depth - 1) > 0 ? setCurrentElement() : stepForward() || stayBeforeAllKeys();
     }
 
     public boolean last() {
         pushRoot();
-        indexes[0] = count(0) - 1;
+        if (isEmptyNode(0)) {
+            return stayBeforeAllKeys();
+        }
         descendLast();
-        return count(depth - 1) > 0 ? setCurrentElement() : stepBack();
+        return count(depth - 1) > 0 ? setCurrentElement() : stepBack() || stayBeforeAllKeys();
+    }
+
+    /** Takes the position for an empty tree, from which a later key is the next. Returns false. */
+    private boolean stayBeforeAllKeys() {
+        rememberKey(key, /* length= */ 0);
+        return false;
     }
 
     /** Moves to the first element whose key is equal to or greater than the given one. */
     public boolean seek(byte[] target, int length) {
+        descendTo(target, length);
+        if (settleForward()) {
+            return true;
+        }
+        // Stay after the last element, so that previous() returns to it.
+        indexes[depth - 1] = count(depth - 1);
+        rememberKey(target, length);
+        return false;
+    }
+
+    /**
+     * Sets the path to a key, or to the place in a leaf where it belongs. Returns whether the key
+     * exists.
+     */
+    private boolean descendTo(byte[] target, int length) {
         pushRoot();
         while (!isLeaf(depth - 1)) {
             int top = depth - 1;
@@ -123,19 +146,13 @@ public final class TreeCursor {
                 node != null
                         ? node.search(target, length)
                         : LeafPage.search(mappedFile, offsets[top], target, length);
-        seekFoundKey = index >= 0;
-        indexes[top] = seekFoundKey ? index : -index - 1;
-        if (indexes[top] < count(top)) {
-            return setCurrentElement();
-        }
-        int pastEnd = indexes[top];
-        if (stepForward()) {
-            return true;
-        }
-        // Stay after the last element, so that previous() returns to it.
-        indexes[depth - 1] = Math.max(pastEnd, count(depth - 1));
-        rememberKey(target, length);
-        return false;
+        indexes[top] = index >= 0 ? index : -index - 1;
+        return index >= 0;
+    }
+
+    /** Takes the element at the end of the path, or else the first one after that leaf. */
+    private boolean settleForward() {
+        return indexes[depth - 1] < count(depth - 1) ? setCurrentElement() : stepForward();
     }
 
     public boolean next() {
@@ -153,12 +170,8 @@ public final class TreeCursor {
         if (depth == 0) {
             return false;
         }
-        if (isStale()) {
-            boolean found = seek(key, keyLength);
-            // If the key is gone, the seek has already moved to its successor, if there is one.
-            if (!found || !seekFoundKey) {
-                return found;
-            }
+        if (isStale() && !descendTo(key, keyLength)) {
+            return settleForward(); // the key is gone, so its successor has its place
         }
         return stepForward();
     }
@@ -168,7 +181,7 @@ public final class TreeCursor {
             return false;
         }
         if (isStale()) {
-            seek(key, keyLength);
+            descendTo(key, keyLength);
         }
         return stepBack();
     }
@@ -180,17 +193,21 @@ public final class TreeCursor {
 
     private boolean stepForward() {
         while (true) {
-            int level = depth - 1;
-            while (level >= 0 && indexes[level] >= count(level) - 1) {
-                level--;
-            }
-            if (level < 0) {
-                onElement = false;
-                return false;
-            }
+            int level = depth;
+            int index;
+            do {
+                if (--level < 0) {
+                    onElement = false;
+                    return false;
+                }
+                index = nextOccupied(level, indexes[level] + 1);
+            } while (index >= count(level));
             depth = level + 1;
-            indexes[level]++;
-            descendFirst();
+            indexes[level] = index;
+            if (!isLeaf(level)) {
+                pushChild();
+                descendFirst();
+            }
             if (count(depth - 1) > 0) {
                 return setCurrentElement();
             }
@@ -200,19 +217,21 @@ public final class TreeCursor {
     private boolean stepBack() {
         remainingInLeaf = 0;
         while (true) {
-            int level = depth - 1;
-            while (level >= 0 && indexes[level] <= 0) {
-                level--;
-            }
-            if (level < 0) {
-                first(); // there is no previous element, so stay on the first one
-                remainingInLeaf = 0;
-                onElement = false;
-                return false;
-            }
+            int level = depth;
+            int index;
+            do {
+                if (--level < 0) {
+                    onElement = false;
+                    return false;
+                }
+                index = previousOccupied(level, indexes[level] - 1);
+            } while (index < 0);
             depth = level + 1;
-            indexes[level]--;
-            descendLast();
+            indexes[level] = index;
+            if (!isLeaf(level)) {
+                pushChild();
+                descendLast();
+            }
             if (count(depth - 1) > 0) {
                 return setCurrentElement();
             }
@@ -287,6 +306,7 @@ public final class TreeCursor {
             push(/* node= */ null, locate(BranchPage.child(mappedFile, element)));
             return;
         }
+        node.space.counters.steps++;
         PageNode child = node.childNode(indexes[top]);
         push(child, child != null ? 0 : locate(node.childPage(indexes[top])));
     }
@@ -295,17 +315,38 @@ public final class TreeCursor {
         return window == null ? pages.locate(page) : window.locate(pages, page);
     }
 
+    /** Extends the path to the first element below its last page. */
     private void descendFirst() {
-        while (!isLeaf(depth - 1) && count(depth - 1) > 0) {
+        while (!isLeaf(depth - 1)) {
+            indexes[depth - 1] = nextOccupied(depth - 1, 0);
             pushChild();
         }
     }
 
+    /** Extends the path to the last element below its last page. */
     private void descendLast() {
-        while (!isLeaf(depth - 1) && count(depth - 1) > 0) {
+        while (true) {
+            indexes[depth - 1] = previousOccupied(depth - 1, count(depth - 1) - 1);
+            if (isLeaf(depth - 1)) {
+                return;
+            }
             pushChild();
-            indexes[depth - 1] = count(depth - 1) - 1;
         }
+    }
+
+    private boolean isEmptyNode(int level) {
+        PageNode node = nodes[level];
+        return node != null && node.isEmpty();
+    }
+
+    private int nextOccupied(int level, int index) {
+        PageNode node = nodes[level];
+        return node != null ? node.nextOccupied(index) : index;
+    }
+
+    private int previousOccupied(int level, int index) {
+        PageNode node = nodes[level];
+        return node != null ? node.previousOccupied(index) : index;
     }
 
     private boolean isLeaf(int level) {

@@ -84,6 +84,11 @@ public final class BucketMap<K, V> {
         bucket.delete(keyCodec.encode(key));
     }
 
+    /** Deletes all entries. The map stays valid, and nested buckets stay as they are. */
+    public void clear() {
+        bucket.clear();
+    }
+
     /** The entry with the greatest key that is not above this one, or null. */
     public Map.@Nullable Entry<K, V> floor(K key) {
         return entries().through(key).reversed().first();

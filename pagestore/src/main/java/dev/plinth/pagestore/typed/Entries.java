@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Iterators and streams read the bucket as they advance, so use them before the transaction
  * ends. They need not be closed. A write transaction may change the bucket meanwhile; they then
- * continue after the last entry that they have read.
+ * continue after the last entry that they have read. {@code hasNext} reads the entry that {@code
+ * next} returns. If the bucket is deleted, they throw {@link DatabaseException.BucketNotFound}.
  *
  * @param <K> the type of the keys
  * @param <V> the type of the values
@@ -145,9 +146,7 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
 
         @Override
         public boolean hasNext() {
-            if (!map.bucket.transaction().isOpen()) {
-                throw new DatabaseException.TransactionClosed();
-            }
+            map.bucket.requireValid();
             while (nextEntry == null && !hasEnded) {
                 byte[] key = advanceCursor() ? cursor.keyBytes() : null;
                 if (key == null || Arrays.compareUnsigned(key, start) < 0 || !isBelowEnd(key)) {

@@ -299,7 +299,7 @@ public final class Replayer implements AutoCloseable {
         }
     }
 
-    private static boolean contains(ModelBucket outer, ModelBucket inner) {
+    static boolean contains(ModelBucket outer, ModelBucket inner) {
         if (outer == inner) {
             return true;
         }
@@ -328,7 +328,7 @@ public final class Replayer implements AutoCloseable {
         }
     }
 
-    private static void expect(Class<? extends DatabaseException> kind, Runnable action) {
+    static void expect(Class<? extends DatabaseException> kind, Runnable action) {
         try {
             action.run();
         } catch (DatabaseException e) {
