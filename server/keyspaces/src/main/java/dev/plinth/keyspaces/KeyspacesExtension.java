@@ -1,10 +1,13 @@
 package dev.plinth.keyspaces;
 
 import dev.plinth.keyspaces.controller.MemberCatalog;
+import dev.plinth.keyspaces.replica.ForcedStart;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.boot.extension.StartPlan;
+import dev.plinth.server.boot.extension.StartingMember;
 import dev.plinth.server.lifecycle.StartException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -14,11 +17,25 @@ import org.jspecify.annotations.Nullable;
  * its {@link MemberKeyspaces}.
  */
 final class KeyspacesExtension implements MemberExtension {
+    private final boolean forcesNewCluster;
     private volatile @Nullable MemberCatalog catalog;
     private volatile @Nullable MemberKeyspaces keyspaces;
 
+    KeyspacesExtension(boolean forcesNewCluster) {
+        this.forcesNewCluster = forcesNewCluster;
+    }
+
+    @Override
+    public @Nullable StartPlan plan(StartingMember member) throws StartException {
+        if (forcesNewCluster) {
+            ForcedStart.begin(member.disk(), member.dir());
+        }
+        return null;
+    }
+
     @Override
     public void opened(OpenedMember member) throws StartException {
+        ForcedStart.finish(member.context());
         catalog = MemberCatalog.open(member);
     }
 

@@ -70,6 +70,13 @@ public final class MarkFile {
     }
 
     /**
+     * The mark of a start with {@code --force-new-cluster} that its keyspaces have yet to follow.
+     */
+    public static MarkFile ofForcedStart(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "forcing");
+    }
+
+    /**
      * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. These
      * programs refuse to start if a v2 proxy's directory exists beside {@code member}, so the mark
      * has that directory's name, {@code proxy}.
