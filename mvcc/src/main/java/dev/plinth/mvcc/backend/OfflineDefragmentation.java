@@ -7,6 +7,7 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.function.Consumer;
 
 /**
  * Replaces a database file with a copy that has no free space, while no one uses it. The copy is
@@ -41,6 +42,18 @@ public final class OfflineDefragmentation {
      */
     public static void rewrite(Disk disk, Path file, Options options, Progress progress)
             throws IOException {
+        rewrite(disk, file, options, progress, /* prepare= */ _ -> {});
+    }
+
+    /**
+     * Works like {@link #rewrite(Disk, Path, Options, Progress)}.
+     *
+     * @param prepare gets the path of the new file before anything is copied, for example to set
+     *     its owner
+     */
+    public static void rewrite(
+            Disk disk, Path file, Options options, Progress progress, Consumer<Path> prepare)
+            throws IOException {
         Path copy = file.resolveSibling(file.getFileName() + COPY_SUFFIX);
         try (Database source = Database.open(disk, file, options)) {
             if (disk.exists(copy)) {
@@ -50,6 +63,7 @@ public final class OfflineDefragmentation {
             long total = source.stats().inUseBytes();
             Options copyOptions = options.withPageSize(source.pageSize());
             try (Database target = Database.open(disk, copy, copyOptions)) {
+                prepare.accept(copy);
                 // This is bbolt's meaning of compaction: a copy without free pages, with all
                 // history.
                 Compaction.copy(

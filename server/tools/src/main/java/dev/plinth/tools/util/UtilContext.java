@@ -131,27 +131,30 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
 
     /**
      * Defragments a member's database. The new file gets the owner of the old one: if root runs the
-     * command, the service must still be able to open its database.
+     * command, the service must still be able to open its database, also after an interruption.
      */
     void defragment(Path path, ParsedFlags flags, OfflineDefragmentation.Progress progress)
             throws IOException {
         Map<String, Object> ownerBefore =
                 Files.exists(path) ? Files.readAttributes(path, "unix:uid,gid") : Map.of();
-        OfflineDefragmentation.rewrite(disk, path, databaseOptions(flags), progress);
-        Map<String, Object> ownerAfter = Files.readAttributes(path, "unix:uid,gid");
-        for (Map.Entry<String, Object> owner : ownerBefore.entrySet()) {
-            if (!owner.getValue().equals(ownerAfter.get(owner.getKey()))) {
-                try {
-                    Files.setAttribute(path, "unix:" + owner.getKey(), owner.getValue());
-                } catch (IOException e) {
-                    log.warn(
-                            "cannot give the database its previous owner",
-                            "path",
-                            path.toString(),
-                            "error",
-                            e.getMessage());
+        OfflineDefragmentation.rewrite(
+                disk, path, databaseOptions(flags), progress, copy -> setOwner(copy, ownerBefore));
+    }
+
+    private void setOwner(Path file, Map<String, Object> ids) {
+        try {
+            for (Map.Entry<String, Object> id : ids.entrySet()) {
+                if (!id.getValue().equals(Files.getAttribute(file, "unix:" + id.getKey()))) {
+                    Files.setAttribute(file, "unix:" + id.getKey(), id.getValue());
                 }
             }
+        } catch (IOException e) {
+            log.warn(
+                    "cannot give the database its previous owner",
+                    "path",
+                    file.toString(),
+                    "error",
+                    e.getMessage());
         }
     }
 
