@@ -11,7 +11,7 @@ command:
   - -c
   - |
     data=/var/lib/etcd/data
-    has_member() { [ -d "$data/member" ] && [ ! -e "$data/restore.unfinished" ]; }
+    has_member() { [ -d "$data/member" ] && [ ! -s "$data/restore.unfinished" ]; }
     if [ "$POD_NAME" != {{ $first }} ] || has_member; then
       exit 0
     fi

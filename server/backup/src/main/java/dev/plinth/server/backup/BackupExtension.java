@@ -7,6 +7,7 @@ import dev.plinth.server.backup.archive.FileTarget;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Target;
+import dev.plinth.server.backup.restore.TenantWarning;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
@@ -48,6 +49,8 @@ final class BackupExtension implements MemberExtension {
     /** The backup of the current member. A process may run several members, one after the other. */
     private volatile @Nullable Backup backup;
 
+    private volatile Runnable tenantCheck = () -> {};
+
     // The backups of the current member's keyspaces use one SharedBackups. The first keyspace
     // creates it with the factory. The factory is null if there is no backup. Guarded by this.
     private @Nullable Supplier<SharedBackups> sharedFactory;
@@ -70,6 +73,12 @@ final class BackupExtension implements MemberExtension {
         MemberContext context = member.context();
         RunningParts parts = member.parts();
         OpenedTarget opened = openTarget(context, parts);
+        tenantCheck =
+                () ->
+                        TenantWarning.check(
+                                opened.archiveFactory().apply(opened.target()),
+                                member.backend().get(),
+                                context.log());
         Arena arena = Arena.ofShared();
         parts.onClose("backup's journal", arena);
         Journal journal =
@@ -172,6 +181,7 @@ final class BackupExtension implements MemberExtension {
         Backup current = backup;
         if (current != null) {
             current.onMemberAnnounced();
+            tenantCheck.run();
         }
     }
 

@@ -7,6 +7,7 @@ import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
@@ -78,6 +79,14 @@ public final class StoredCatalog {
                 }
             }
         }
+    }
+
+    /** Adds restrictions to the catalog in a database, which need not have one yet. */
+    public static void restrict(WriteTransaction change, AccessRestrictions restrictions)
+            throws IOException {
+        change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
+        // The rows that this writes do not contain the main store's cluster ID.
+        restrictions.applyTo(load(change.root(), /* mainClusterId= */ 0).content());
     }
 
     private static CatalogStore load(Bucket root, long mainClusterId) throws IOException {

@@ -189,13 +189,29 @@ final class ReplicaFolders {
      */
     void create(Keyspace keyspace, long replicaId, ContentWriter content)
             throws IOException, StartException {
+        create(keyspace, replicaId, /* replaces= */ false, content);
+    }
+
+    /**
+     * Works like the method above.
+     *
+     * @param replaces whether to set an existing replica aside, once the new files are complete
+     */
+    void create(Keyspace keyspace, long replicaId, boolean replaces, ContentWriter content)
+            throws IOException, StartException {
         syncAndDeleteLeftovers();
         Path data = directory(keyspace);
-        if (disk.exists(data)) {
+        if (disk.exists(data) && !replaces) {
             throw new StartException(data + " already exists");
         }
         String base = name(data);
         Path temporary = root.resolve(base + TEMPORARY);
+        Path aside = root.resolve(base + ASIDE);
+        boolean setsAside = replaces && disk.exists(data);
+        if (setsAside) {
+            // This comes first, because it needs the temporary folder's name.
+            renameAndDelete(aside, base);
+        }
         deleteTemporary(temporary, base);
         try {
             createFolder(root);
@@ -221,6 +237,9 @@ final class ReplicaFolders {
                 e.addSuppressed(second);
             }
             throw e;
+        }
+        if (setsAside) {
+            rename(data, aside);
         }
         rename(temporary, data);
     }

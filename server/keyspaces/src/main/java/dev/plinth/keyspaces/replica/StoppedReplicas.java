@@ -121,6 +121,21 @@ public final class StoppedReplicas {
      */
     public void create(String name, WalMetadata owner, Path database, InitialState start)
             throws IOException {
+        write(name, owner, database, start, /* replaces= */ false);
+    }
+
+    /**
+     * Works like {@link #create}, and sets an existing replica of the keyspace aside once the new
+     * files are complete. The new replica must have another ID.
+     */
+    public void replace(String name, WalMetadata owner, Path database, InitialState start)
+            throws IOException {
+        write(name, owner, database, start, /* replaces= */ true);
+    }
+
+    private void write(
+            String name, WalMetadata owner, Path database, InitialState start, boolean replaces)
+            throws IOException {
         try (Database opened = Database.open(disk, database, DATABASE_OPTIONS)) {
             opened.update(change -> {
                 RestoredDatabase.keepOnlyContent(change, start.version().clusterVersion());
@@ -135,6 +150,7 @@ public final class StoppedReplicas {
             folders.create(
                     placeholderKeyspace(name, owner.clusterId()),
                     owner.memberId(),
+                    replaces,
                     dir -> {
                         disk.rename(database, dir.database());
                         InitialLogFiles.writeFromSnapshot(

@@ -8,7 +8,9 @@ import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Failures;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.Target;
+import dev.plinth.server.backup.archive.WrongKeyException;
 import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
@@ -21,6 +23,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 
 /**
@@ -40,6 +43,7 @@ import java.util.function.Function;
  *     no data; see {@link #gapEndMillis(HistoryChoice, RestoreGoal, Moment)}
  * @param backupSourceFlags the value of {@code --from} and the further flags that read this backup,
  *     for advice in messages
+ * @param historiesByKeyspace the histories that the operator has chosen, by the keyspace's name
  */
 public record BackupKeyspaces(
         Disk disk,
@@ -50,9 +54,49 @@ public record BackupKeyspaces(
         RestoreGoal goal,
         Moment restoredMoment,
         long gapEndMillis,
-        String backupSourceFlags)
+        String backupSourceFlags,
+        Map<String, String> historiesByKeyspace)
         implements KeyspaceSource {
     private static final String FOLDER = "keyspaces";
+
+    /** Creates a source for which the operator has chosen no history of a keyspace. */
+    public BackupKeyspaces(
+            Disk disk,
+            Clock clock,
+            Console console,
+            Target target,
+            Function<Target, Archive> archiveFactory,
+            RestoreGoal goal,
+            Moment restoredMoment,
+            long gapEndMillis,
+            String backupSourceFlags) {
+        this(
+                disk,
+                clock,
+                console,
+                target,
+                archiveFactory,
+                goal,
+                restoredMoment,
+                gapEndMillis,
+                backupSourceFlags,
+                Map.of());
+    }
+
+    /** Returns a copy that takes these histories, which are given by their keyspace's name. */
+    public BackupKeyspaces withHistories(Map<String, String> chosen) {
+        return new BackupKeyspaces(
+                disk,
+                clock,
+                console,
+                target,
+                archiveFactory,
+                goal,
+                restoredMoment,
+                gapEndMillis,
+                backupSourceFlags,
+                chosen);
+    }
 
     /**
      * Describes a restored state. The text is the same on all members that have restored the same
@@ -96,6 +140,7 @@ public record BackupKeyspaces(
         Archive archive = archiveFactory.apply(folder);
         Observer observer = new Observer("keyspace " + keyspace.name());
         String id = MemberIds.text(keyspace.clusterId());
+        boolean needsChoice = false;
         try {
             HistoryChoice choice = new HistoryChoice(archive);
             Candidate newest = choice.named(/* name= */ "").getLast();
@@ -103,12 +148,19 @@ public record BackupKeyspaces(
             // before and after its restores. The data comes only from the group with this ID.
             choice.restrictToKeyspace(id);
             long highest = choice.highestRevision();
-            choice.restrictToClusterId(id);
+            String wanted = historiesByKeyspace.getOrDefault(keyspace.name(), "");
+            if (wanted.isEmpty()) {
+                choice.restrictToClusterId(id);
+            }
             // The history of an idle keyspace ends with its last change, which may be before the
             // goal.
             choice.allowIdleEnd();
-            Candidate chosen = choice.choose(/* name= */ "", goal, observer::warn);
-            if (!newest.cluster().equals(id)
+            needsChoice =
+                    !wanted.isEmpty()
+                            || choice.currentHistories(choice.named(/* name= */ "")).size() > 1;
+            Candidate chosen = choice.choose(wanted, goal, observer::warn);
+            if (wanted.isEmpty()
+                    && !newest.cluster().equals(id)
                     && beginsAfterRestoredMoment(newest)
                     && beginsBeforeGapEnd(newest)) {
                 observer.warn(
@@ -120,7 +172,7 @@ public record BackupKeyspaces(
             }
             return new ChosenHistory(folder, archive, chosen, highest, observer);
         } catch (IOException e) {
-            throw missingData(folder, e);
+            throw missingData(folder, e, needsChoice);
         }
     }
 
@@ -142,11 +194,13 @@ public record BackupKeyspaces(
      * failed, this throws that failure instead: other members may be able to read the keyspace, and
      * all members must restore the same keyspaces.
      */
-    private static MissingDataException missingData(FailureTrackingTarget folder, Exception cause)
+    private static MissingDataException missingData(
+            FailureTrackingTarget folder, Exception cause, boolean needsOtherFlags)
             throws IOException {
         folder.requireNoFailure();
         // Replace control characters other than line breaks, because the text is printed.
-        return new MissingDataException(Failures.text(cause).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
+        return new MissingDataException(
+                Failures.text(cause).replaceAll("[\\p{Cc}&&[^\\n]]", "?"), needsOtherFlags);
     }
 
     @Override
@@ -245,13 +299,19 @@ public record BackupKeyspaces(
                             new BackupReplay(archive, candidate.history(), goal, builder, observer)
                                     .run();
                 } catch (IOException e) {
-                    throw missingData(folder, e);
+                    throw missingData(folder, e, e instanceof WrongKeyException || lacksKey());
                 }
                 builder.finish(state);
                 return new State(describe(state), state.revision(), highestRevision);
             } catch (StoreCorruptedException e) {
-                throw missingData(folder, e);
+                throw missingData(folder, e, /* needsOtherFlags= */ false);
             }
+        }
+
+        /** Whether the history's last segment needs a key that the operator has not given. */
+        private boolean lacksKey() {
+            SegmentLabel label = candidate.history().lastSegment().label();
+            return label != null && !label.key().isEmpty() && !archive.hasKey(label.key());
         }
     }
 

@@ -26,13 +26,26 @@ public interface KeyspaceSource {
             };
 
     /**
-     * Thrown if the source lacks a keyspace or its data is damaged. Another attempt cannot help.
+     * Thrown if the source lacks a keyspace or its data is damaged. Another attempt with the same
+     * flags cannot help.
      */
     final class MissingDataException extends Exception {
         private static final long serialVersionUID = 1;
 
+        private final boolean needsOtherFlags;
+
         public MissingDataException(String reason) {
+            this(reason, /* needsOtherFlags= */ false);
+        }
+
+        MissingDataException(String reason, boolean needsOtherFlags) {
             super(reason);
+            this.needsOtherFlags = needsOtherFlags;
+        }
+
+        /** Whether the data is there, and only a key or the choice of a history is missing. */
+        public boolean needsOtherFlags() {
+            return needsOtherFlags;
         }
     }
 

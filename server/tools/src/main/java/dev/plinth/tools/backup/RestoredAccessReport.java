@@ -1,5 +1,6 @@
 package dev.plinth.tools.backup;
 
+import dev.plinth.keyspaces.catalog.AccessRestrictions;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
@@ -17,8 +18,7 @@ import java.util.stream.Stream;
 /**
  * Tells the operator after a restore which clients may use the main store and the keyspaces. A
  * restore brings back the access rules of the restored state, which may admit clients that were
- * shut out since. The tool cannot see the rules of the cluster that is being replaced, so the
- * operator has to compare them.
+ * shut out since. Only a backup shows the later rules of the cluster that is being replaced.
  */
 public final class RestoredAccessReport {
     private static final int NAMES_MAX = 20;
@@ -42,6 +42,23 @@ public final class RestoredAccessReport {
         return backedUpKeyspaces.isEmpty()
                 ? warningFromMovedDirectory(dataDir)
                 : unknownKeyspacesWarning("the backup", backedUpKeyspaces);
+    }
+
+    /** Returns the lines that say what a restore has added to the restored rules. */
+    public static List<String> describe(AccessRestrictions added) {
+        List<String> lines = new ArrayList<>();
+        if (added.closesMain()) {
+            lines.add(
+                    "The main store was open in the restored state, and the restore has closed it."
+                            + " plinth ctl keyspace update main --add-client-name admits more than"
+                            + " its listed clients");
+        }
+        List<String> retired = new ArrayList<>(added.retiredNames().serverNames());
+        retired.addAll(added.retiredNames().clientNames());
+        if (!retired.isEmpty()) {
+            lines.add("These names of later tenants count as former tenants: " + join(retired));
+        }
+        return lines;
     }
 
     /**
@@ -140,12 +157,12 @@ public final class RestoredAccessReport {
         if (names.isEmpty()) {
             return "only clients of a unix:// socket";
         }
+        return (names.size() == 1 ? "only client name " : "only client names ") + join(names);
+    }
+
+    private static String join(List<String> names) {
         int more = names.size() - NAMES_MAX;
-        return (names.size() == 1 ? "only client name " : "only client names ")
-                + names.stream()
-                        .limit(NAMES_MAX)
-                        .map(SafeText::of)
-                        .collect(Collectors.joining(", "))
+        return names.stream().limit(NAMES_MAX).map(SafeText::of).collect(Collectors.joining(", "))
                 + (more > 0 ? " and " + more + " more" : "");
     }
 }

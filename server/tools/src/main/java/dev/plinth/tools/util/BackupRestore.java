@@ -5,26 +5,38 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
+import dev.plinth.keyspaces.catalog.AccessRestrictions;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.backup.KeyspaceSource;
+import dev.plinth.tools.backup.LaterHistories;
 import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.backup.RestoredAccessReport;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
 /** {@code plinth util backup restore}: makes a data directory or a snapshot file from a backup. */
 record BackupRestore(UtilContext context) {
@@ -34,7 +46,8 @@ record BackupRestore(UtilContext context) {
                         """
                         Makes the data directory of a member of a new cluster, with the main store and all
                         keyspaces. Without --to-revision or --to-time, it takes the newest state. Give all members
-                        the same flags, apart from their own names and URLs, before you start any of them.
+                        the same flags, apart from their own names and URLs, before you start any of them. Repeat
+                        --history to choose the histories of keyspaces too.
 
                         The cluster ID follows from the restored state, and must be the same for all members.
 
@@ -87,17 +100,78 @@ record BackupRestore(UtilContext context) {
      */
     private SnapshotRestore.RestoredMainStore restoreMainStore(
             BackupSource source, ParsedFlags flags, Path database) throws IOException, ToolFailure {
+        Map<String, String> keyspaceHistories =
+                assignHistories(source, flags.occurrences("history"));
         Moment reached = buildDatabase(source, database);
         if (source.wantsNewestState()) {
             refuseIfClusterAlreadyStarted(source, RestoredCluster.of(flags), database);
         }
+        Candidate chosen = source.replayedHistory();
+        if (chosen.last().revision() > reached.revision()) {
+            context.console()
+                    .error(
+                            "Note: this leaves out %s later revisions of the main store, up to %s"
+                                    .formatted(
+                                            chosen.last().revision() - reached.revision(),
+                                            chosen.last()));
+        }
+        // The clients of an unrelated cluster at the same URL do not matter.
+        long seenRevision =
+                laterHistories(source, reached).stream()
+                        .mapToLong(each -> each.last().revision())
+                        .reduce(reached.revision(), Math::max);
+        BackupKeyspaces keyspaces =
+                source.keyspaces(context.disk(), reached).withHistories(keyspaceHistories);
         return new SnapshotRestore.RestoredMainStore(
                 new KeyspaceSource.State(
-                        BackupKeyspaces.describe(reached),
-                        reached.revision(),
-                        source.histories().highestRevision()),
-                source.keyspaces(context.disk(), reached),
-                /* keepsEtcdId= */ false);
+                        BackupKeyspaces.describe(reached), reached.revision(), seenRevision),
+                keyspaces,
+                new LaterHistories(keyspaces, laterHistories(source, reached)));
+    }
+
+    /** The histories that have something from after the restored state, the oldest first. */
+    private static List<Candidate> laterHistories(BackupSource source, Moment reached)
+            throws IOException {
+        Candidate chosen = source.replayedHistory();
+        List<Candidate> later = new ArrayList<>();
+        if (chosen.last().index() > reached.index()) {
+            later.add(chosen);
+        }
+        List<Candidate> all = source.histories().named(/* name= */ "");
+        all.subList(all.indexOf(chosen) + 1, all.size()).stream()
+                .filter(each -> Lineage.isSame(each.cluster(), chosen.cluster()))
+                .forEach(later::add);
+        return later;
+    }
+
+    /**
+     * Finds the store of each value of {@code --history}. Passes the main store's to the source,
+     * and returns the others by their keyspace's name.
+     */
+    private static Map<String, String> assignHistories(BackupSource source, List<String> given)
+            throws IOException, ToolFailure {
+        Set<String> names = new LinkedHashSet<>(given);
+        names.remove("");
+        Map<String, String> byKeyspace = new HashMap<>();
+        List<String> ofMain = source.archive().segments();
+        if (!ofMain.containsAll(names)) {
+            for (String keyspace : source.archive().keyspaces()) {
+                for (String segment : source.archive().ofKeyspace(keyspace).segments()) {
+                    if (names.remove(segment) && byKeyspace.put(keyspace, segment) != null) {
+                        throw ToolFailure.badArguments(
+                                "--history names several histories of keyspace "
+                                        + SafeText.of(keyspace));
+                    }
+                }
+            }
+        }
+        // The choice of the main store's history reports a name that no store has.
+        for (String name : names) {
+            var _ = source.histories().named(name);
+        }
+        // As with any other flag, the last value counts.
+        source.useHistory(given.reversed().stream().filter(names::contains).findFirst().orElse(""));
+        return byKeyspace;
     }
 
     /**
@@ -114,8 +188,7 @@ record BackupRestore(UtilContext context) {
             throws IOException, ToolFailure {
         HistoryChoice choice = source.histories();
         // An empty name selects all histories.
-        List<HistoryChoice.Candidate> histories =
-                choice.withoutSuperseded(choice.named(/* name= */ ""));
+        List<Candidate> histories = choice.withoutSuperseded(choice.named(/* name= */ ""));
         ClusterMember self;
         try (Backend backend =
                 Backend.open(
@@ -164,6 +237,30 @@ record BackupRestore(UtilContext context) {
         SnapshotCopy.appendChecksum(database, bytes);
     }
 
+    /** Keeps the tenants of later keyspaces out of the main store in a database. */
+    private void restrictAccess(BackupSource source, Path database, Moment reached)
+            throws IOException, ToolFailure {
+        LaterHistories later =
+                new LaterHistories(
+                        source.keyspaces(context.disk(), reached), laterHistories(source, reached));
+        Catalog last = later.lastCatalog(later.clusters().size());
+        if (last.equals(Catalog.EMPTY)) {
+            return;
+        }
+        try (Database built =
+                        Database.open(context.disk(), database, StoppedReplicas.DATABASE_OPTIONS);
+                WriteTransaction change = built.beginWrite()) {
+            Catalog restored = StoredCatalog.read(change.root());
+            AccessRestrictions access =
+                    AccessRestrictions.of(restored, last, /* mainClients= */ List.of());
+            if (!access.changeNothingIn(restored)) {
+                StoredCatalog.restrict(change, access);
+                change.commit();
+                RestoredAccessReport.describe(access).forEach(context.console()::error);
+            }
+        }
+    }
+
     private void writeSnapshot(BackupSource source, Path output) throws IOException, ToolFailure {
         if (Files.exists(output)) {
             throw ToolFailure.error("--output: " + output + " exists");
@@ -180,7 +277,7 @@ record BackupRestore(UtilContext context) {
         scratch.toFile().deleteOnExit();
         database.toFile().deleteOnExit();
         try {
-            buildDatabase(source, database);
+            restrictAccess(source, database, buildDatabase(source, database));
             appendChecksum(database);
             Files.move(database, output);
             context.disk().syncDirectory(folder);

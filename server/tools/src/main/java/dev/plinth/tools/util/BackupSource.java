@@ -18,7 +18,6 @@ import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.tools.backup.BackupKeyspaces;
-import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.ProgressLines;
 import dev.plinth.tools.text.TimeText;
 import dev.plinth.tools.text.WorkProgress;
@@ -29,6 +28,7 @@ import java.time.Instant;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -80,6 +80,11 @@ final class BackupSource implements BackupReplay.Observer {
     private @Nullable HistoryChoice histories;
     private @Nullable RestoreGoal goal;
 
+    /** The history that the operator has chosen; empty if there is none. */
+    private String historyName;
+
+    private HistoryChoice.@Nullable Candidate replayed;
+
     /**
      * Whether {@code --to-time} may be after the end of the backup. That is allowed for a keyspace,
      * because the backup of an idle keyspace ends with its last change.
@@ -95,6 +100,7 @@ final class BackupSource implements BackupReplay.Observer {
         this.console = context.console();
         this.clock = context.clock();
         this.flags = flags;
+        this.historyName = flags.text("history");
         this.target = target;
         this.archiveOpener = archiveOpener;
         this.archive = archiveOpener.apply(target);
@@ -188,8 +194,8 @@ final class BackupSource implements BackupReplay.Observer {
         if (goalMayBeAfterEnd) {
             histories().allowIdleEnd();
         }
-        HistoryChoice.Candidate chosen =
-                histories().choose(flags.text("history"), wanted, this::warn);
+        HistoryChoice.Candidate chosen = histories().choose(historyName, wanted, this::warn);
+        replayed = chosen;
         Moment reached = new BackupReplay(archive, chosen.history(), wanted, receiver, this).run();
         endProgress();
         if (goalMayBeAfterEnd && chosen.last().millis() < wanted.millis()) {
@@ -202,9 +208,19 @@ final class BackupSource implements BackupReplay.Observer {
         return reached;
     }
 
+    /** Replaces the value of {@code --history}, for a command that takes several. */
+    void useHistory(String name) {
+        historyName = name;
+    }
+
+    /** The history that {@link #replay} has read. */
+    HistoryChoice.Candidate replayedHistory() {
+        return Objects.requireNonNull(replayed);
+    }
+
     /** Whether no flag chooses a history or a moment. */
     boolean wantsNewestState() throws ToolFailure {
-        return goal().equals(RestoreGoal.NEWEST) && flags.text("history").isEmpty();
+        return goal().equals(RestoreGoal.NEWEST) && historyName.isEmpty();
     }
 
     /**
@@ -212,7 +228,7 @@ final class BackupSource implements BackupReplay.Observer {
      * to {@code reached}. Each store has its own revisions. So with {@code --to-revision}, the
      * keyspaces are restored to the time at which the main store had that revision.
      */
-    KeyspaceSource keyspaces(Disk disk, Moment reached) throws IOException, ToolFailure {
+    BackupKeyspaces keyspaces(Disk disk, Moment reached) throws IOException, ToolFailure {
         RestoreGoal wanted =
                 goal().revision() == RestoreGoal.ANY
                         ? goal()

@@ -246,6 +246,11 @@ final class KeyspaceRestore {
             try {
                 return restore(keyspace, source.find(keyspace), database);
             } catch (MissingDataException e) {
+                if (e.needsOtherFlags()) {
+                    throw ToolFailure.error(
+                            "the restore has stopped at keyspace %s: %s\nRepeat the command with that, on all members. To do without this keyspace, give them --skip-keyspace %s"
+                                    .formatted(keyspace.name(), e.getMessage(), keyspace.name()));
+                }
                 deleteEarlierReplicas(keyspace, NO_ID);
                 return new Outcome(keyspace, NO_ID, State.of(""), String.valueOf(e.getMessage()));
             } finally {

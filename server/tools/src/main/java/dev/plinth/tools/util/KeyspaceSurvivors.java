@@ -188,10 +188,9 @@ final class KeyspaceSurvivors {
                             /* clientUrls= */ List.of(),
                             /* isLearner= */ false));
             CompatVersion version = versionOf(database);
-            replicas.setAside(group.clusterId());
             // The new log continues the old one's indexes, so that another comparison finds this
             // replica to be the newest.
-            replicas.create(
+            replicas.replace(
                     group.name(),
                     new WalMetadata(id, group.clusterId()),
                     database,

@@ -1,30 +1,21 @@
 package dev.plinth.tools.util;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import com.google.protobuf.ByteString;
 import dev.plinth.cli.Console;
-import dev.plinth.keyspaces.catalog.CatalogRows;
-import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Failures;
-import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.ContentCheck;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistorySummary;
 import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.tools.backup.ClusterRows;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the backups of all keyspaces for {@code plinth util backup verify}. It takes the list of
@@ -70,20 +61,12 @@ record KeyspaceVerifier(BackupSource source, Console console) {
     private Map<String, String> expectedKeyspaces(List<String> folders) {
         Map<String, String> expected = new TreeMap<>();
         try {
-            CatalogCollector collector = new CatalogCollector();
+            ClusterRows rows = new ClusterRows();
             HistoryChoice.Candidate newest =
                     source.histories()
                             .choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
-            // The collector is both the receiver of the rows and the observer of the replay.
-            var _ =
-                    new BackupReplay(
-                                    source.archive(),
-                                    newest.history(),
-                                    RestoreGoal.NEWEST,
-                                    collector,
-                                    collector)
-                            .run();
-            for (Keyspace each : CatalogStore.catalogOf(collector.catalogRows).keyspaces()) {
+            rows.read(source.archive(), newest.history());
+            for (Keyspace each : rows.catalog().keyspaces()) {
                 if (each.state() == Keyspace.State.ACTIVE) {
                     expected.put(each.name(), MemberIds.text(each.clusterId()));
                 }
@@ -126,46 +109,5 @@ record KeyspaceVerifier(BackupSource source, Console console) {
             problems.add(Failures.text(e));
         }
         return problems;
-    }
-
-    /**
-     * Collects the rows of the catalog, which is the list of keyspaces, from a replay of the main
-     * store. It ignores warnings, because {@link BackupInspector} has already printed them.
-     */
-    private static final class CatalogCollector
-            implements BackupReplay.Receiver, BackupReplay.Observer {
-        private final Map<String, ByteString> catalogRows = new TreeMap<>();
-
-        @Override
-        public void reset() {
-            catalogRows.clear();
-        }
-
-        @Override
-        public void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value) {
-            if (bucket != SchemaBucket.CLUSTER) {
-                return;
-            }
-            String text = new String(key.toArray(ValueLayout.JAVA_BYTE), UTF_8);
-            if (text.startsWith(CatalogRows.PREFIX)) {
-                // A null value is a deletion, which removes the row.
-                catalogRows.compute(
-                        text.substring(CatalogRows.PREFIX.length()),
-                        (_, _) ->
-                                value == null
-                                        ? null
-                                        : ByteString.copyFrom(
-                                                value.toArray(ValueLayout.JAVA_BYTE)));
-            }
-        }
-
-        @Override
-        public void endOfObject(boolean isComplete) {}
-
-        @Override
-        public void progress(long done, long total) {}
-
-        @Override
-        public void warn(String problem) {}
     }
 }

@@ -14,7 +14,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -23,14 +25,14 @@ import org.jspecify.annotations.Nullable;
  * data directories (the <em>survivors</em>), and prints the steps that bring the cluster back. It
  * changes no file unless a flag asks for that.
  */
-record RecoverCommand(UtilContext context) {
+record RecoverCommand(UtilContext context, Map<String, String> environment) {
     Command command() {
         return new Command(
                         "recover <data-dir>...",
                         "Compares the directories of stopped members, and prints how to get a cluster that has lost its quorum back")
                 .describe(
                         """
-                        Give the data directories, or copies of them, of all members that are left. The command says which is the newest and what may be lost, and prints the steps. It does the same for each keyspace, and also compares folders of one keyspace. It changes nothing without --collect-keyspaces.
+                        Give the data directories, or copies of them, of all members that are left. The command says which is the newest and what may be lost, and prints the steps. It does the same for each keyspace, and also compares folders of one keyspace. With --backup-url, it says whether the backup is newer. It changes nothing without --collect-keyspaces.
                         """)
                 .flags(
                         Flag.repeated(
@@ -38,7 +40,8 @@ record RecoverCommand(UtilContext context) {
                                 "Path to the WAL directory if it is outside the data directory; once for each data directory, in the same order"),
                         Flag.bool(
                                 "collect-keyspaces",
-                                "Put the newest replica of each keyspace into the newest directory; only when a step says so"))
+                                "Put the newest replica of each keyspace into the newest directory; only when a step says so"),
+                        SurvivorBackup.FLAG)
                 .arguments(ArgumentCount.atLeast(1))
                 .does(this::run);
     }
@@ -75,26 +78,31 @@ record RecoverCommand(UtilContext context) {
         }
         requireOneCluster(survivors);
         try {
-            adviseOrCollect(survivors, dirs, walDirs, flags.isOn("collect-keyspaces"));
+            adviseOrCollect(survivors, dirs, walDirs, flags);
         } catch (IOException | DatabaseException e) {
             throw ToolFailure.of(e);
         }
     }
 
     /**
-     * Prints the advice. With {@code collectsKeyspaces}, it instead copies the newest replica of
+     * Prints the advice. With {@code --collect-keyspaces}, it instead copies the newest replica of
      * each keyspace into the directory that is to be started with {@code --force-new-cluster}.
      */
     private void adviseOrCollect(
-            List<Survivor> survivors,
-            List<String> dirs,
-            List<String> walDirs,
-            boolean collectsKeyspaces)
+            List<Survivor> survivors, List<String> dirs, List<String> walDirs, ParsedFlags flags)
             throws IOException, ToolFailure {
+        boolean collectsKeyspaces = flags.isOn("collect-keyspaces");
+        SurvivorBackup backup = SurvivorBackup.of(flags, environment);
+        Survivor newest = Collections.max(survivors, RecoveryAdvice.OLDEST_FIRST);
         Path first = context.path(survivors.getFirst().dataDir());
         // The arguments may be the folders of one keyspace's replicas, not those of members.
         if (!collectsKeyspaces && StoppedStore.isReplica(context, first)) {
-            context.console().print(RecoveryAdvice.ofReplicas(survivors));
+            // A replica's folder is named NAME.CLUSTER-ID.
+            String name = String.valueOf(first.toRealPath().getFileName()).split("\\.", 2)[0];
+            context.console()
+                    .print(
+                            RecoveryAdvice.ofReplicas(
+                                    survivors, backup.compareReplica(name, newest)));
             return;
         }
         KeyspaceSurvivors keyspaces = new KeyspaceSurvivors(context);
@@ -105,7 +113,12 @@ record RecoverCommand(UtilContext context) {
         walDirs.forEach(walDir -> directoryArguments.addAll(List.of("--wal-dir", walDir)));
         if (!collectsKeyspaces) {
             context.console()
-                    .print(RecoveryAdvice.of(survivors, keyspaces.groups(), directoryArguments));
+                    .print(
+                            RecoveryAdvice.of(
+                                    survivors,
+                                    keyspaces.groups(),
+                                    directoryArguments,
+                                    backup.compare(newest, keyspaces.groups())));
             return;
         }
         Survivor chosen = RecoveryAdvice.directoryToForce(survivors);
@@ -113,7 +126,13 @@ record RecoverCommand(UtilContext context) {
             throw ToolFailure.error(
                     "these directories have a quorum, so nothing is collected; run the command without --collect-keyspaces");
         }
-        keyspaces.copyNewestInto(chosen);
+        try {
+            keyspaces.copyNewestInto(chosen);
+        } catch (IOException | DatabaseException e) {
+            throw ToolFailure.error(
+                    "%s. Repeat the command before you start the member, or the keyspaces that were not taken lose their newest writes"
+                            .formatted(e.getMessage()));
+        }
         context.console()
                 .println(
                         "%s has the newest replica of each keyspace. Go on with --force-new-cluster."

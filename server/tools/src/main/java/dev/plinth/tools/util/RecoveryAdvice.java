@@ -75,13 +75,15 @@ final class RecoveryAdvice {
      *
      * @param directoryArguments the arguments that name the directories, for repeating them in a
      *     suggested command
+     * @param backupLines how the directories compare with the backup
      */
     static String of(
             List<Survivor> survivors,
             List<KeyspaceSurvivors.Group> keyspaces,
-            List<String> directoryArguments) {
+            List<String> directoryArguments,
+            List<String> backupLines) {
         RecoveryAdvice advice = new RecoveryAdvice(survivors);
-        advice.appendComparison();
+        advice.appendComparison(backupLines);
         if (advice.hasQuorum()) {
             advice.appendRestartSteps(keyspaces);
         } else {
@@ -99,9 +101,9 @@ final class RecoveryAdvice {
      * Returns the advice for folders that are replicas of one keyspace. A member cannot be started
      * on such a folder.
      */
-    static String ofReplicas(List<Survivor> replicas) {
+    static String ofReplicas(List<Survivor> replicas, List<String> backupLines) {
         RecoveryAdvice advice = new RecoveryAdvice(replicas);
-        advice.appendComparison();
+        advice.appendComparison(backupLines);
         advice.appendLine(
                 "These are replicas of a keyspace. Restore it from the newest, or create another one:");
         String walDir = advice.newest.walDir();
@@ -129,7 +131,7 @@ final class RecoveryAdvice {
         return Quorum.size(voters.size());
     }
 
-    private void appendComparison() {
+    private void appendComparison(List<String> backupLines) {
         List<List<String>> rows = new ArrayList<>();
         for (Survivor each : survivors) {
             rows.add(
@@ -157,6 +159,7 @@ final class RecoveryAdvice {
         appendLine(
                 "The newest is %s, of member %s.",
                 SafeText.of(newest.dataDir()), printableName(newest.memberId()));
+        backupLines.forEach(line -> appendLine("%s", line));
         appendLine(
                 "These directories have the whole logs of %d of %d voters%s.",
                 voters.size() - missingVoters.size(),

@@ -56,8 +56,9 @@ final class SnapshotCopy {
      * Copies the database and syncs the copy.
      *
      * @param skipsHashCheck whether to ignore a missing or wrong checksum
+     * @return whether the file has a checksum, which the copy of a member's database lacks
      */
-    static void copy(Path snapshot, Path database, boolean skipsHashCheck, Console console)
+    static boolean copy(Path snapshot, Path database, boolean skipsHashCheck, Console console)
             throws ToolFailure, MissingHashException {
         try (FileChannel file = open(snapshot);
                 WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
@@ -69,11 +70,11 @@ final class SnapshotCopy {
             String compression = compressionOf(HexFormat.of().formatHex(magic));
             // Show the position in the file, because the unpacked size is unknown.
             SavedSnapshot.Progress progressInFile = _ -> progress.update(file.position(), size);
-            switch (compression) {
+            return switch (compression) {
                 case "" -> copy(in, database, skipsHashCheck, progressInFile);
                 case "gzip" -> {
                     try (InputStream content = new GZIPInputStream(in, BUFFER_BYTES)) {
-                        copy(content, database, skipsHashCheck, progressInFile);
+                        yield copy(content, database, skipsHashCheck, progressInFile);
                     }
                 }
                 case "zip" -> copyFromZip(snapshot, database, skipsHashCheck, progress);
@@ -83,7 +84,7 @@ final class SnapshotCopy {
                                         + " is compressed with "
                                         + compression
                                         + "; unpack it first");
-            }
+            };
         } catch (ZipException | EOFException e) {
             throw ToolFailure.error(
                     snapshot
@@ -122,7 +123,7 @@ final class SnapshotCopy {
                                         : magic.equals("28b52ffd") ? "zstd" : "";
     }
 
-    private static void copyFromZip(
+    private static boolean copyFromZip(
             Path archive, Path database, boolean skipsHashCheck, WorkProgress progress)
             throws IOException, ToolFailure {
         try (ZipFile zip = new ZipFile(archive.toFile())) {
@@ -136,7 +137,7 @@ final class SnapshotCopy {
                                 + " files; unpack it first");
             }
             ZipEntry entry = files.getFirst();
-            copy(
+            return copy(
                     zip,
                     entry,
                     database,
@@ -170,7 +171,7 @@ final class SnapshotCopy {
         }
     }
 
-    static void copy(
+    static boolean copy(
             ZipFile zip,
             ZipEntry entry,
             Path database,
@@ -179,11 +180,12 @@ final class SnapshotCopy {
             throws IOException, ToolFailure {
         try (CheckedInputStream content =
                 new CheckedInputStream(zip.getInputStream(entry), new CRC32())) {
-            copy(content, database, skipsHashCheck, progress);
+            boolean hasChecksum = copy(content, database, skipsHashCheck, progress);
             // ZipFile does not check this, and the snapshot may have no hash of its own.
             if (content.getChecksum().getValue() != entry.getCrc()) {
                 throw new ZipException("wrong CRC of " + entry.getName());
             }
+            return hasChecksum;
         }
     }
 
@@ -195,7 +197,7 @@ final class SnapshotCopy {
         }
     }
 
-    private static void copy(
+    private static boolean copy(
             InputStream source,
             Path database,
             boolean skipsHashCheck,
@@ -217,6 +219,7 @@ final class SnapshotCopy {
                 requireSame(copied.computedChecksum(), expected);
             }
             target.force(true);
+            return copied.storedChecksum() != null;
         }
     }
 

@@ -4,8 +4,11 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
+import dev.plinth.keyspaces.catalog.AccessRestrictions;
+import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.NameRules;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.mvcc.backend.MetaKeys;
@@ -22,11 +25,13 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.tools.backup.KeyspaceSource;
+import dev.plinth.tools.backup.LaterHistories;
 import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.backup.RestoredAccessReport;
 import dev.plinth.tools.backup.RevisionBump;
@@ -34,6 +39,7 @@ import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.walio.WalOptions;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -102,18 +108,23 @@ record SnapshotRestore(UtilContext context) {
                                     + " disallowed otherwise)"),
                     Flag.repeated(
                             "skip-keyspace",
-                            "Restore the cluster without this keyspace's data; give it to all members (not a flag of etcdutl)"));
+                            "Restore the cluster without this keyspace's data; give it to all members (not a flag of etcdutl)"),
+                    Flag.texts(
+                            "main-client-name",
+                            "",
+                            "Admit these client names to the main store, and close it to unlisted ones; give it to all members (not a flag of etcdutl)"));
 
     /**
      * The result of {@link Origin#writeTo}.
      *
      * @param state the state to which the main store was restored
      * @param keyspaces where the keyspaces' data is; null if the origin has only the main store
-     * @param keepsEtcdId whether the cluster gets the ID that etcdutl computes from the flags, so
-     *     that either tool can restore a member. Otherwise the ID depends on the state too
+     * @param later what a backup shows of the time after that state; null for a snapshot
      */
     record RestoredMainStore(
-            KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces, boolean keepsEtcdId) {}
+            KeyspaceSource.State state,
+            @Nullable KeyspaceSource keyspaces,
+            @Nullable LaterHistories later) {}
 
     /** The source of the data: a snapshot file or a backup. */
     interface Origin {
@@ -148,36 +159,24 @@ record SnapshotRestore(UtilContext context) {
                             return new RestoredMainStore(
                                     ArchiveKeyspaces.stateOf(archive.main()),
                                     new ArchiveKeyspaces(archive, file),
-                                    /* keepsEtcdId= */ true);
+                                    /* later= */ null);
                         }
-                        SnapshotCopy.copy(path, database, skipsCheck, context.console());
+                        boolean isSaved =
+                                SnapshotCopy.copy(path, database, skipsCheck, context.console());
                         // Check the pages of the copy, if the original has page checksums beside
                         // it.
                         DatabaseCopyVerifier.verifyPages(context.disk(), path, database);
-                        warnOfIgnoredLog(path);
+                        if (!isSaved) {
+                            context.console()
+                                    .error(StoppedStore.ignoredLogWarning(context, path, database));
+                        }
                         return new RestoredMainStore(
                                 KeyspaceSource.State.of(file),
                                 /* keyspaces= */ null,
-                                /* keepsEtcdId= */ true);
+                                /* later= */ null);
                     });
         } catch (IOException e) {
             throw ToolFailure.of(e);
-        }
-    }
-
-    /**
-     * Warns if the file is the database in a member's data directory. Like etcdutl, the restore
-     * reads only that file, and misses the writes that are only in the log.
-     */
-    private void warnOfIgnoredLog(Path file) {
-        Path directory = StoppedStore.directoryOf(file);
-        if (directory != null) {
-            context.console()
-                    .error(
-                            "Warning: this takes a member's database without its log, so after a crash it lacks the"
-                                    + " writes of the last seconds. If the log is intact, plinth util recover "
-                                    + directory
-                                    + " shows how to keep them");
         }
     }
 
@@ -199,6 +198,7 @@ record SnapshotRestore(UtilContext context) {
         }
         CompatVersion compat = UtilContext.compatVersion(flags);
         RestoredCluster cluster = RestoredCluster.of(flags);
+        List<String> mainClients = mainClients(flags);
         Path data = context.dataDir(dataDirName(flags.text("data-dir"), flags.text("name")));
         Path walDir = flags.text("wal-dir").isEmpty() ? null : context.path(flags.text("wal-dir"));
         DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
@@ -206,7 +206,8 @@ record SnapshotRestore(UtilContext context) {
         RestoredMainStore main;
         KeyspacesToRestore toRestore;
         KeyspaceRestore.Result result;
-        long clusterId;
+        RestoredIdentity identity;
+        List<String> accessNotes;
         try (RestoreFolders folders = new RestoreFolders(context.disk(), dir)) {
             folders.create();
             context.log().info("restoring snapshot", logFields);
@@ -216,7 +217,7 @@ record SnapshotRestore(UtilContext context) {
                             context.disk(),
                             dir.database(),
                             Options.etcd().withLockWait(context.lockWait(flags)))) {
-                toRestore = clearNewerVersionAndReadCatalog(database, compat, main, data);
+                toRestore = clearNewerVersionAndReadCatalog(database, compat, main);
                 result =
                         new KeyspaceRestore(
                                         context,
@@ -231,10 +232,21 @@ record SnapshotRestore(UtilContext context) {
                                                 context.log()),
                                         folders.scratch())
                                 .run(toRestore.keyspaces(), flags.occurrences("skip-keyspace"));
-                // A cluster with keyspaces never has etcdutl's ID, because etcd cannot run it.
-                boolean keepsEtcdId = main.keepsEtcdId() && result.newClusterIdsByOld().isEmpty();
-                clusterId = keepsEtcdId ? cluster.clusterId() : result.clusterId();
-                completeMainStore(database, dir, cluster, clusterId, result, bump, compat);
+                // A plain snapshot keeps etcdutl's ID, so that either tool can restore a member.
+                boolean isPlain = main.later() == null && result.newClusterIdsByOld().isEmpty();
+                identity =
+                        RestoredIdentity.of(
+                                cluster,
+                                isPlain ? cluster.clusterId() : result.clusterId(),
+                                toRestore.catalog(),
+                                main.later(),
+                                mainClients);
+                if (!identity.joinsRunningCluster()) {
+                    requireSufficientBump(result.furthestBehindClients(), bump);
+                }
+                accessNotes = restrictAccess(database, identity.access(), toRestore, data);
+                completeMainStore(
+                        database, dir, cluster, identity.clusterId(), result, bump, compat);
             } catch (DatabaseException e) {
                 throw ToolFailure.of(e);
             }
@@ -242,16 +254,54 @@ record SnapshotRestore(UtilContext context) {
         }
         context.log().info("restored snapshot", logFields);
         // The warnings come last, so that the lines of a thousand keyspaces do not hide them.
-        toRestore.accessNotes().forEach(context.console()::error);
+        accessNotes.forEach(context.console()::error);
         MissingKeyspaces.describeNewer(toRestore.createdLater()).forEach(context.console()::error);
-        warnOfSmallBump(result.furthestBehindClients(), bump);
-        if (clusterId != cluster.clusterId()) {
-            printClusterId(clusterId, result.newClusterIdsByOld().size());
+        if (identity.joinsRunningCluster()) {
+            context.console()
+                    .error(
+                            "Note: the other members have already started, and this one will catch up with them");
+        }
+        if (identity.clusterId() != cluster.clusterId()) {
+            printClusterId(identity.clusterId(), result.newClusterIdsByOld().size());
         }
         MissingKeyspaces.requireNone(
                 result.missing(),
                 toRestore.createdLater().lost(),
                 toRestore.source().backupSourceFlags());
+    }
+
+    private static List<String> mainClients(ParsedFlags flags) throws ToolFailure {
+        List<String> names = flags.texts("main-client-name");
+        try {
+            NameRules.checkAddress(new Address(/* port= */ 0, /* serverNames= */ List.of(), names));
+        } catch (RefusedException e) {
+            throw ToolFailure.badArguments("--main-client-name: " + e.getMessage());
+        }
+        return names;
+    }
+
+    /** Stores the restrictions, if any, and returns the lines that say whom the stores admit. */
+    private static List<String> restrictAccess(
+            Database database,
+            @Nullable AccessRestrictions access,
+            KeyspacesToRestore toRestore,
+            Path data)
+            throws IOException {
+        if (access == null) {
+            return RestoredAccessReport.describe(toRestore.catalog(), toRestore.source(), data);
+        }
+        try (WriteTransaction transaction = database.beginWrite()) {
+            StoredCatalog.restrict(transaction, access);
+            List<String> lines =
+                    new ArrayList<>(
+                            RestoredAccessReport.describe(
+                                    StoredCatalog.read(transaction.root()),
+                                    toRestore.source(),
+                                    data));
+            lines.addAll(RestoredAccessReport.describe(access));
+            transaction.commit();
+            return lines;
+        }
     }
 
     /** Returns the data directory that {@code --data-dir} and {@code --name} mean. */
@@ -265,14 +315,14 @@ record SnapshotRestore(UtilContext context) {
      * @param version the cluster version with which their raft groups begin
      * @param createdLater the keyspaces that the source has, but that were created after the
      *     restored state
-     * @param accessNotes lines that tell the operator which clients the restored stores admit
+     * @param catalog the catalog of the restored state
      */
     private record KeyspacesToRestore(
             List<Keyspace> keyspaces,
             KeyspaceSource source,
             CompatVersion version,
             KeyspaceSource.NewerKeyspaces createdLater,
-            List<String> accessNotes) {}
+            Catalog catalog) {}
 
     /**
      * Clears the cluster version in the database if that is newer than {@code compat}, and reads
@@ -280,8 +330,7 @@ record SnapshotRestore(UtilContext context) {
      * data.
      */
     private KeyspacesToRestore clearNewerVersionAndReadCatalog(
-            Database database, CompatVersion compat, RestoredMainStore main, Path data)
-            throws IOException {
+            Database database, CompatVersion compat, RestoredMainStore main) throws IOException {
         Catalog catalog;
         CompatVersion version;
         try (WriteTransaction transaction = database.beginWrite()) {
@@ -306,7 +355,7 @@ record SnapshotRestore(UtilContext context) {
                 source,
                 version,
                 source.newerKeyspaces(catalog),
-                RestoredAccessReport.describe(catalog, source, data));
+                catalog);
     }
 
     /**
@@ -330,10 +379,10 @@ record SnapshotRestore(UtilContext context) {
         // the member would assume that the keyspaces in its catalog have no replicas.
         long appliedIndex = members.members().size() + (hasKeyspaces ? 1L : 0);
         try (WriteTransaction transaction = database.beginWrite()) {
+            HistoryId.endForRestore(transaction);
             replaceMembersAndBump(transaction, members, owner.clusterId(), appliedIndex, bump);
             // A pause of the autopilot was meant for the old cluster, so remove it.
             RestoredDatabase.endAutopilotPause(transaction);
-            HistoryId.endForRestore(transaction);
             if (hasKeyspaces) {
                 StoredCatalog.restore(
                         transaction.root(),
@@ -369,26 +418,28 @@ record SnapshotRestore(UtilContext context) {
     }
 
     /**
-     * Warns if clients have already seen the bumped revision or a higher one. They may have seen a
-     * very high revision if an earlier restore has bumped it. This method does not raise the bump
-     * by itself: all members must use the same bump, and the others may already be running and
-     * adding to the backup.
+     * Throws if clients have already seen the bumped revision or a higher one. That is mostly so
+     * because the state is from before an earlier restore. This method does not raise the bump by
+     * itself, because a flag that was left over from that restore may have chosen the state.
      */
-    private void warnOfSmallBump(KeyspaceSource.State state, long bump) {
+    private static void requireSufficientBump(KeyspaceSource.State state, long bump)
+            throws ToolFailure {
         long lostRevisions = state.seenRevision() - state.revision();
         // The suggested bump is the lost revisions, rounded up to a multiple of the given bump,
         // plus the given bump.
         if (bump > 0 && lostRevisions >= bump) {
-            context.console()
-                    .error(
-                            String.format(
-                                    Locale.ROOT,
-                                    "Warning: the cluster would start at revision %d, but clients have already seen %d, and would"
-                                            + " miss changes. Unless this member joins others that already run with this bump,"
-                                            + " delete the restored directories, and restore all members with --bump-revision %d",
-                                    state.revision() + bump,
-                                    state.seenRevision(),
-                                    Math.ceilDiv(lostRevisions, bump) * bump + bump));
+            throw ToolFailure.error(
+                    String.format(
+                            Locale.ROOT,
+                            """
+                            the cluster would start at revision %d, but clients have already seen %d, and would miss changes.
+                            If --to-time, --to-revision or --history is left over from an earlier restore, remove it.
+                            If you want this state, restore all members with --bump-revision %d.
+                            If other members of this restore already run, repeat the command after plinth ctl backup now. A member that has already run with them must be removed and added instead\
+                            """,
+                            state.revision() + bump,
+                            state.seenRevision(),
+                            Math.ceilDiv(lostRevisions, bump) * bump + bump));
         }
     }
 

@@ -2,13 +2,21 @@ package dev.plinth.tools.util;
 
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.backup.LogReplay;
+import dev.plinth.tools.backup.RevisionBump;
 import dev.plinth.walio.Replay;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -80,6 +88,54 @@ record StoppedStore(UtilContext context, Path directory, Path logFolder) {
                     : null;
         } catch (IOException _) {
             return null;
+        }
+    }
+
+    /**
+     * Returns the warning for a restore from a member's database instead of a saved snapshot. Like
+     * etcdutl, the restore reads only that file, and misses the writes that are only in the log.
+     *
+     * @param file the file that the operator has named
+     * @param copy its unpacked copy
+     */
+    static String ignoredLogWarning(UtilContext context, Path file, Path copy) throws ToolFailure {
+        long revision;
+        long appliedIndex;
+        try (Database database =
+                Database.open(
+                        context.disk(),
+                        copy,
+                        StoppedReplicas.DATABASE_OPTIONS.withReadOnly(true))) {
+            revision = Math.max(database.view(RevisionBump::latestRevision), 1);
+            appliedIndex = database.view(StoppedStore::appliedIndex);
+        } catch (DatabaseException e) {
+            throw ToolFailure.of(e);
+        }
+        Path directory = directoryOf(file);
+        return "Warning: this takes a member's database without its log. It ends at revision "
+                + revision
+                + ". Unless the member had stopped cleanly, it lacks the writes of the last seconds"
+                + (directory == null ? "" : describeLog(context, directory, appliedIndex))
+                + ". If the log is intact, plinth util recover "
+                + (directory == null ? "DATA-DIR" : directory)
+                + " shows how to keep them";
+    }
+
+    private static long appliedIndex(ReadTransaction read) {
+        Bucket meta = read.root().bucket(SchemaBucket.META.nameBytes());
+        MemorySegment value = meta == null ? null : meta.get(MetaKeys.consistentIndex());
+        return value == null || value.byteSize() != Long.BYTES
+                ? 0
+                : ByteBuffer.wrap(value.toArray(ValueLayout.JAVA_BYTE)).getLong();
+    }
+
+    private static String describeLog(UtilContext context, Path directory, long appliedIndex) {
+        try {
+            long lastIndex = of(context, directory, /* walDir= */ null).readLog().lastIndex();
+            return ": the log has " + Math.max(lastIndex - appliedIndex, 0) + " later entries";
+        } catch (IOException _) {
+            // The log is elsewhere or damaged, so the amount is unknown.
+            return "";
         }
     }
 

@@ -98,7 +98,7 @@ public final class UtilTool {
                 new HelpCommand(root, context.console()).command(),
                 new ManualCommand(root, context.console()).command(),
                 new MigrateCommand(context).command(),
-                new RecoverCommand(context).command(),
+                new RecoverCommand(context, environment).command(),
                 new Command("snapshot <subcommand>", "Manages etcd node snapshots")
                         .add(
                                 new SnapshotRestore(context).command(),

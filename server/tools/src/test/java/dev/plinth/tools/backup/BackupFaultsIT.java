@@ -136,7 +136,7 @@ class BackupFaultsIT {
     }
 
     @Test
-    void secondRestoreWarnsOfRevisionsThatClientsHaveSeen() {
+    void secondRestoreRefusesRevisionsThatClientsHaveSeen() {
         backUpAndStop("m1", "first");
         String history = tool("get", "key").stderr().strip().replaceAll("(?s).* of history ", "");
         String[] bump = {"--bump-revision=1000000", "--mark-compacted", "--history=" + history};
@@ -144,7 +144,16 @@ class BackupFaultsIT {
         backUpAndStop("m2", "seen");
         CommandRun again =
                 tool("restore", bump[0], bump[1], bump[2], "--data-dir=" + dir.resolve("m3"));
-        assertThat(again.stderr()).contains("clients have already seen 1000003");
+        assertThat(again.stderr())
+                .contains("clients have already seen 1000003", "--bump-revision 3000000");
+        assertThat(dir.resolve("m3/member")).doesNotExist();
+        tool(
+                        "restore",
+                        "--bump-revision=3000000",
+                        bump[1],
+                        bump[2],
+                        "--data-dir=" + dir.resolve("m3"))
+                .succeeded();
     }
 
     @Test

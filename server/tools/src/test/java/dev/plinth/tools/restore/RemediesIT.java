@@ -5,6 +5,7 @@ import static dev.plinth.tools.restore.Site.failing;
 import static dev.plinth.tools.restore.Site.found;
 import static dev.plinth.tools.restore.Site.ok;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.tools.diagnostics.Ctl;
 import java.io.IOException;
@@ -185,6 +186,52 @@ class RemediesIT {
             ok(site.util("snapshot restore shop.db " + site.identity(1)));
             site.startAll();
             assertThat(site.value("main", "name")).isEqualTo("shop");
+        }
+    }
+
+    @Test
+    void keyspacesFollowAForcedStartThatHasFailedHalfway() throws Exception {
+        try (Site site = new Site(folder, 2)) {
+            site.startAll();
+            site.create("shop");
+            eventually(() -> site.ctl("keyspace status"));
+            site.stopAll();
+
+            // This start fails after the main store has removed the other member.
+            String missingKey = "--backup-key-file=" + folder.resolve("none");
+            assertThatThrownBy(() -> site.start(1, "--force-new-cluster", missingKey))
+                    .hasMessageContaining("--backup-key-file");
+            site.start(1);
+            site.awaitServing();
+
+            eventually(() -> site.tenant("shop", "put price 12"));
+        }
+    }
+
+    @Test
+    void recoverSaysThatTheBackupIsNewerThanAMemberThatWasDown() throws Exception {
+        try (Site site = new Site(folder, 3)) {
+            site.startAll();
+            site.create("shop");
+            eventually(() -> site.ctl("keyspace status"));
+            site.stop(3);
+            eventually(() -> site.ctl("put name main"));
+            eventually(() -> site.tenant("shop", "put price 12"));
+            site.backUp("shop", "main");
+            site.stopAll();
+
+            String compare = " --backup-url " + site.url();
+            assertThat(ok(site.util("recover m3"))).contains("A backup may have writes");
+            assertThat(ok(site.util("recover m3" + compare)))
+                    .contains(
+                            "backup of the main store is newer",
+                            "backup of keyspace shop is newer",
+                            "up to revision 3 ");
+            assertThat(ok(site.util("recover " + Site.replica(site.data(3), "shop") + compare)))
+                    .contains("backup of keyspace shop is newer");
+            assertThat(ok(site.util("recover m1 m2 m3" + compare)))
+                    .contains("has nothing newer")
+                    .doesNotContain("is newer");
         }
     }
 

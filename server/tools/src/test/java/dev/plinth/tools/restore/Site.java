@@ -259,8 +259,12 @@ final class Site implements AutoCloseable {
         return match.group(1);
     }
 
+    void stopAll() {
+        List.copyOf(running.keySet()).forEach(this::stop);
+    }
+
     @Override
     public void close() {
-        List.copyOf(running.keySet()).forEach(this::stop);
+        stopAll();
     }
 }

@@ -35,7 +35,7 @@ class RecoveryAdviceTest {
     }
 
     private static String advice(List<Survivor> survivors) {
-        return RecoveryAdvice.of(survivors, List.of(), List.of());
+        return RecoveryAdvice.of(survivors, List.of(), List.of(), List.of());
     }
 
     @Test
@@ -43,13 +43,18 @@ class RecoveryAdviceTest {
         List<Survivor> half = List.of(survivor(1, 4, 90, voters(4)), survivor(2, 4, 95, voters(4)));
         KeyspaceSurvivors.Group blog = group("blog", half.getLast(), half.getFirst());
         KeyspaceSurvivors.Group shop = group("shop", half.getFirst());
-        assertThat(RecoveryAdvice.of(half, List.of(blog, group("gone"), shop), List.of("a", "b c")))
+        assertThat(
+                        RecoveryAdvice.of(
+                                half,
+                                List.of(blog, group("gone"), shop),
+                                List.of("a", "b c"),
+                                List.of()))
                 .contains(
                         "newest replica of 1 of 3",
                         "No intact replica is left of keyspace gone.",
                         "were a quorum in keyspace shop,",
                         "plinth util recover a 'b c' --collect-keyspaces");
-        assertThat(RecoveryAdvice.of(half, List.of(blog), List.of("a")))
+        assertThat(RecoveryAdvice.of(half, List.of(blog), List.of("a"), List.of()))
                 .doesNotContain("--collect-keyspaces");
         assertThat(advice(half)).doesNotContain("keyspace");
     }
@@ -57,7 +62,12 @@ class RecoveryAdviceTest {
     @Test
     void keyspaceCanLackTheQuorumThatTheMainStoreHas() {
         List<Survivor> most = List.of(survivor(1, 4, 90, voters(3)), survivor(2, 4, 95, voters(3)));
-        assertThat(RecoveryAdvice.of(most, List.of(group("shop", most.getFirst())), List.of()))
+        assertThat(
+                        RecoveryAdvice.of(
+                                most,
+                                List.of(group("shop", most.getFirst())),
+                                List.of(),
+                                List.of()))
                 .contains("nothing has to be forced", "But keyspace shop has no quorum");
     }
 

@@ -290,6 +290,27 @@ class SnapshotRestoreTest {
         assertThat(data.toFile().list()).containsExactly("member");
     }
 
+    @Test
+    void copyOfAMembersDatabaseGetsAWarning_whereverItIs() throws IOException {
+        assertThat(restore("snapshot.db --data-dir=old --skip-hash-check")).isZero();
+        assertThat(errors()).doesNotContain("Warning");
+        snapshot = Files.readAllBytes(folder.resolve("old/member/snap/db"));
+        Files.write(folder.resolve("copy.gz"), packed("gzip", 1));
+
+        assertThat(restore("copy.gz --data-dir=a --skip-hash-check")).isZero();
+        assertThat(errors()).contains("without its log. It ends at revision 7.");
+        assertThat(restore("old/member/snap/db --data-dir=b --skip-hash-check")).isZero();
+        assertThat(errors()).contains("the log has 0 later entries");
+    }
+
+    @Test
+    void operatorCanCloseTheMainStore_whichChangesTheClusterId() {
+        assertThat(restore("snapshot.db --data-dir=data --main-client-name=admin,ops")).isZero();
+
+        assertThat(errors())
+                .contains("the main store admits only client names admin, ops\n", "as cluster ");
+    }
+
     /** Scripts wait for etcdutl's last line. */
     @Test
     void defragmentationOfTheRestoredMemberLogsItsEnd() throws IOException {

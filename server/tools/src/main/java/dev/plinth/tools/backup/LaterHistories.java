@@ -1,0 +1,93 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
+import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+
+/**
+ * What the main store's backup shows of the time after a restored state: the rest of its history,
+ * and the clusters that stem from it. Reads a history only when it is asked about it.
+ */
+public final class LaterHistories {
+    private final BackupKeyspaces backup;
+
+    /** The last history of each cluster ID, in the order in which these clusters began. */
+    private final SequencedMap<String, Candidate> lastByCluster = new LinkedHashMap<>();
+
+    private final Map<String, ClusterRows> rowsByCluster = new HashMap<>();
+
+    /**
+     * Prepares the reading.
+     *
+     * @param histories those that end after the restored state, the oldest first
+     */
+    public LaterHistories(BackupKeyspaces backup, List<Candidate> histories) {
+        this.backup = backup;
+        for (Candidate each : histories) {
+            if (each.first() != null) {
+                lastByCluster.put(each.cluster(), each);
+            } else {
+                lastByCluster.putIfAbsent(each.cluster(), each);
+            }
+        }
+    }
+
+    /** The IDs of the clusters that these histories belong to, the oldest first. */
+    public List<String> clusters() {
+        return List.copyOf(lastByCluster.keySet());
+    }
+
+    /**
+     * Returns the last catalog that any of the first {@code count} {@link #clusters} has had. It is
+     * empty if the backup has no keyspaces, so that their absence costs no second replay.
+     */
+    public Catalog lastCatalog(int count) throws IOException {
+        if (count > 0 && !backup.names().isEmpty()) {
+            for (String cluster : clusters().subList(0, count).reversed()) {
+                Catalog catalog = rowsOf(cluster).catalog();
+                if (!catalog.equals(Catalog.EMPTY)) {
+                    return catalog;
+                }
+            }
+        }
+        return Catalog.EMPTY;
+    }
+
+    /** Whether the member with these peer URLs is known to have run in one of the clusters. */
+    public boolean hasRun(String cluster, ClusterMember member) throws IOException {
+        return rowsOf(cluster).members().stream()
+                .anyMatch(each ->
+                        each.peerUrls().equals(member.peerUrls()) && !each.clientUrls().isEmpty());
+    }
+
+    private ClusterRows rowsOf(String cluster) throws IOException {
+        ClusterRows rows = rowsByCluster.get(cluster);
+        Candidate history = lastByCluster.get(cluster);
+        if (rows != null || history == null) {
+            return rows == null ? new ClusterRows() : rows;
+        }
+        rows = new ClusterRows();
+        FailureTrackingTarget target = new FailureTrackingTarget(backup.target());
+        try {
+            rows.read(backup.archiveFactory().apply(target), history.history());
+        } catch (IOException e) {
+            // Damage must not stop the restore of an earlier state, but an outage does.
+            target.requireNoFailure();
+            backup.console()
+                    .error(
+                            SafeText.of(
+                                    "Warning: cannot read history %s to its end, so the main store may admit clients that were shut out there: %s"
+                                            .formatted(history.name(), Failures.text(e))));
+        }
+        rowsByCluster.put(cluster, rows);
+        return rows;
+    }
+}
