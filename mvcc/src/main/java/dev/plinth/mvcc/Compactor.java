@@ -107,7 +107,7 @@ public final class Compactor {
         /** A cache for the index lookups that the scan of the key bucket makes. */
         private final NewestRevisions lookupCache;
 
-        /** Whether the compacted index still has revisions up to {@link #revision}. */
+        /** Whether the compaction keeps any revision up to {@link #revision}. */
         private boolean indexKeepsOldRevisions;
 
         /**
@@ -409,7 +409,10 @@ public final class Compactor {
         try {
             PublishedState pinned = store.published();
             job.indexKeepsOldRevisions =
-                    pinned.index().newReader().hasAnyRevisionUpTo(pinned.root(), job.revision);
+                    pinned.index().hasRemovedDeletionAt(job.revision)
+                            || pinned.index()
+                                    .newReader()
+                                    .hasAnyRevisionUpTo(pinned.root(), job.revision);
         } finally {
             backend.epochs().unpin(ticket);
         }
@@ -497,8 +500,9 @@ public final class Compactor {
             addEntryToHash(job, mainRevision, isInIndex);
             bytes += value.length();
             job.nextBucketKey = RevisionKey.encode(mainRevision, sub + 1, /* tombstone= */ false);
+            // A watcher may begin at the compaction's revision, and must get its deletions.
             boolean isKeptTombstone =
-                    job.damage != null
+                    (job.damage != null || mainRevision == job.revision)
                             && RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
             if (!isInIndex && !isKeptTombstone) {
                 cursor.delete();

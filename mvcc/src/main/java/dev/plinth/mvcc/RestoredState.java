@@ -68,7 +68,7 @@ record RestoredState(
             lastRevision =
                     loadedIndex != null
                             ? replay(backend, index, savedIndex.revision(), leases)
-                            : build(backend, index, options, leases);
+                            : build(backend, index, options, finishedCompaction, leases);
         } catch (RuntimeException e) {
             index.close();
             savedIndex.close();
@@ -99,24 +99,38 @@ record RestoredState(
 
     /** Builds the index from all records of the key bucket. Returns the last revision. */
     private static long build(
-            Backend backend, KeyIndex index, StoreOptions options, Map<byte[], Long> leases) {
+            Backend backend,
+            KeyIndex index,
+            StoreOptions options,
+            long finishedCompaction,
+            Map<byte[], Long> leases) {
+        boolean[] hasKeptTombstones = {false};
         try (ReadTransaction read = backend.flushedRead();
                 IndexLoader loader =
                         new IndexLoader(
                                 index, options.restoreBytesMax(), options.sharedRestoreBytes())) {
             RecordConsumer collector =
-                    (pair, main, sub, tombstone) ->
-                            loader.add(
-                                    pair.segment(),
-                                    pair.keyOffset(),
-                                    pair.keyLength(),
-                                    main,
-                                    sub,
-                                    tombstone,
-                                    pair.create(),
-                                    pair.version());
+                    (pair, main, sub, tombstone) -> {
+                        hasKeptTombstones[0] |= tombstone && main == finishedCompaction;
+                        loader.add(
+                                pair.segment(),
+                                pair.keyOffset(),
+                                pair.keyLength(),
+                                main,
+                                sub,
+                                tombstone,
+                                pair.create(),
+                                pair.version());
+                    };
             long last = readRevisions(backend, read, /* after= */ 0, collector, leases);
             loader.finish();
+            // The last compaction has removed the keys of these tombstones from the index. They
+            // must not fill it again.
+            for (byte[] next = hasKeptTombstones[0] ? new byte[0] : null; next != null; ) {
+                next = index.compactLeaf(next, finishedCompaction);
+                // Publishing lets the index reuse the replaced nodes.
+                var _ = publish(backend, index);
+            }
             return last;
         }
     }

@@ -42,4 +42,33 @@ class CompactorTest {
             assertThat(compactor.isIndexNext()).isTrue();
         }
     }
+
+    @Test
+    void keysDeletedAtTheCompactionLeaveTheIndexButNotTheHistory(@TempDir Path directory) {
+        Path file = directory.resolve("db");
+        long fullBytes;
+        try (TestMember member = new TestMember(file)) {
+            for (int i = 0; i < 500; i++) {
+                member.put((i + "k".repeat(200)).getBytes(US_ASCII), new byte[1], 0);
+            }
+            fullBytes = member.store().indexUsedBytes();
+            member.apply(store -> {
+                try (WriteView view = store.write()) {
+                    view.deleteRange(new byte[1], new byte[0]);
+                    view.end();
+                    return view.revision();
+                }
+            });
+            member.compact(member.store().currentRevision());
+
+            assertThat(member.store().indexUsedBytes()).isLessThan(fullBytes / 10);
+            assertThat(member.store().compactor().deletedEntries())
+                    .as("only the puts")
+                    .isEqualTo(500);
+            member.backend().forceCommit();
+        }
+        try (TestMember restarted = new TestMember(file)) {
+            assertThat(restarted.store().indexUsedBytes()).isLessThan(fullBytes / 10);
+        }
+    }
 }

@@ -64,7 +64,16 @@ final class HistoryCutter {
         keptBlocks = -1;
         cursor.open(slab, from, to);
         int firstBlock = cursor.overflowBlock();
+        boolean endsWithTombstone = cursor.tombstone && cursor.main == compactRevision;
+        long newestEndOffset = cursor.position();
         boolean isCut = findCutPoint(compactRevision);
+        // If only that tombstone would stay, the key goes. No read can see it, and a full index
+        // must
+        // get room from the compaction that follows a large delete.
+        if (endsWithTombstone && keptBlocks == 0 && keptEndOffset == newestEndOffset) {
+            keptBlocks = -1;
+            isCut = true;
+        }
         if (isCut) {
             if (keptBlocks >= 0) {
                 shorten(slab, from, to);

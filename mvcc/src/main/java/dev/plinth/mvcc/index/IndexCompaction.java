@@ -24,6 +24,9 @@ final class IndexCompaction {
     private final BranchEntries branchEntries = new BranchEntries();
     private byte @Nullable [] nextKey;
 
+    /** The last compaction that has removed a key which was deleted in its own revision. */
+    private long lastRevisionWithRemovedDeletion = -1;
+
     IndexCompaction(TreeNodes nodes, RetiredBlocks retired) {
         this.nodes = nodes;
         this.memory = nodes.memory;
@@ -34,6 +37,10 @@ final class IndexCompaction {
     /** Start of the leaf after the one just compacted; null at the end. */
     byte @Nullable [] nextKey() {
         return nextKey;
+    }
+
+    boolean hasRemovedDeletionAt(long compactRevision) {
+        return lastRevisionWithRemovedDeletion == compactRevision;
     }
 
     /** Compacts the leaf that contains {@code from}. Returns the new root, 0 for an empty tree. */
@@ -152,13 +159,15 @@ final class IndexCompaction {
             long from = IndexNode.recordAt(slab, IndexNode.entryAt(slab, offset, i));
             long to = IndexNode.entryAt(slab, offset, i + 1);
             cursor.open(slab, from, to); // at the newest revision in the key's record
-            // In the common case, a key has one revision, and is removed only if that is an old
-            // tombstone. Otherwise, cut() drops the outdated revisions, and returns whether there
-            // were any.
+            // In the common case, a key has one revision, and is removed only if that is a
+            // tombstone
+            // up to the compaction. Otherwise, cut() drops the outdated revisions, and returns
+            // whether there were any.
             boolean hasOneRevision = cursor.overflowBlock() == 0 && cursor.position() == to;
+            boolean isDeletedAtCompaction = cursor.tombstone && cursor.main == compactRevision;
             boolean isUnchanged =
                     hasOneRevision
-                            ? !cursor.tombstone || cursor.main >= compactRevision
+                            ? !cursor.tombstone || cursor.main > compactRevision
                             : !cutter.cut(slab, from, to, compactRevision);
             if (isUnchanged) {
                 leafEntries.addAll(slab, offset, i, i + 1);
@@ -169,6 +178,9 @@ final class IndexCompaction {
                 leafEntries.add(IndexNode.keyOf(slab, offset, i), cutter.copyOfNewRecord());
             } else {
                 LongKeys.release(IndexNode.keyOf(slab, offset, i), nodes);
+                if (isDeletedAtCompaction) {
+                    lastRevisionWithRemovedDeletion = compactRevision;
+                }
             }
         }
         if (!changed) {

@@ -193,6 +193,14 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /**
+     * Whether the compaction at this revision has removed a key that was deleted in that same
+     * revision. The database keeps the tombstones of such keys, for watchers.
+     */
+    public boolean hasRemovedDeletionAt(long compactRevision) {
+        return compaction.hasRemovedDeletionAt(compactRevision);
+    }
+
+    /**
      * Whether a compaction at revision {@code at} would keep a put as the state of any key. HashKV
      * needs this, because etcd hashes differently if nothing is kept.
      */

@@ -135,7 +135,13 @@ public final class ModelIndex {
                 g.revs = new ArrayList<>(g.revs.subList(picked, g.revs.size()));
             }
             generations.subList(0, chosen).clear();
-            if (generations.size() == 1 && generations.getFirst().revs.isEmpty()) {
+            boolean hasOnlyATombstone =
+                    generations.size() == 2
+                            && generations.getLast().revs.isEmpty()
+                            && generations.getFirst().revs.size() == 1
+                            && generations.getFirst().revs.getFirst().main() == at;
+            if (hasOnlyATombstone
+                    || (generations.size() == 1 && generations.getFirst().revs.isEmpty())) {
                 all.remove();
             }
         }

@@ -248,9 +248,9 @@ public final class StoreMemory {
     /**
      * Whether puts are refused because the index is full.
      *
-     * <p>A compaction keeps the keys that were deleted in its own revision. If the store is
-     * compacted at its current revision, only a further write lets the next compaction remove those
-     * keys. So in that state, this returns false although the index is full.
+     * <p>If the store is compacted at its current revision, this returns false although the index
+     * is full, because only a further write makes another compaction possible. One is needed if a
+     * release up to 0.5.0 has saved the index with the keys that were deleted in that revision.
      */
     public boolean mustCompact() {
         return index.isFull() && store.compactRevision() < store.currentRevision();
