@@ -436,14 +436,19 @@ public final class Steward implements Agent {
         if (step instanceof Step.Wait(String reason)) {
             return reason;
         }
-        String objection = new Safety(survey).objection(step);
+        Safety safety = new Safety(survey);
+        String objection = safety.objection(step);
         if (objection != null) {
             return objection;
         }
         Report.Flag conflictingFlag =
                 step instanceof Step.Change ? Report.Flag.CHANGING : Report.Flag.BUSY;
+        // A member whose disk hangs never ends its task, and must not keep the alarm NOSPACE
+        // raised.
+        boolean waitsForAll = step instanceof Step.Change || !safety.lacksOnlySpace();
         return survey.others()
                 .filter(other -> other.hasFlag(conflictingFlag))
+                .filter(other -> waitsForAll || safety.isWorkingVoter(other.memberId()))
                 .findFirst()
                 .map(other -> "member " + survey.here().name(other.memberId()) + " has its turn")
                 .orElse(null);

@@ -1,7 +1,6 @@
 package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
-import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.DatabaseSpace;
@@ -12,13 +11,12 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The autopilot's task that lifts (disarms) NOSPACE alarms once all responding members have room
- * again.
+ * The autopilot's task that lifts (disarms) NOSPACE alarms once all working voters have room again.
  *
- * <p>If a member does not report its space, its alarm stays, because nobody knows how full its
- * database is. But the alarm of an unresponsive learner is lifted: the learner raises it again if
- * it returns without room. An alarm that names no member always stays, because only a person raises
- * such an alarm.
+ * <p>If a working voter does not report its space, its alarm stays, because nobody knows how full
+ * its database is. The alarm of any other member is lifted. A voter raises it again if it returns
+ * without room, and the space of a learner or a removed member does not count. An alarm that names
+ * no member always stays, because only a person raises such an alarm.
  */
 final class AlarmLifting implements MaintenanceTask {
     /**
@@ -65,10 +63,7 @@ final class AlarmLifting implements MaintenanceTask {
                                 id == here.selfId()
                                         || survey.autopilots()
                                                 .anyMatch(status -> status.memberId() == id)
-                                        || isSilentLearner(id, survey)
-                                        // The alarm of a member that has been removed is lifted
-                                        // too.
-                                        || (id != 0 && here.member(id) == null))
+                                        || (id != 0 && isIgnored(id, survey)))
                         .toList();
         if (liftableIds.isEmpty()) {
             long id = here.membersWithAlarm(AlarmType.NOSPACE).getFirst();
@@ -84,15 +79,14 @@ final class AlarmLifting implements MaintenanceTask {
                 new Step.LiftNoSpace(liftableIds));
     }
 
-    private static boolean isSilentLearner(long id, Survey survey) {
-        ClusterMember member = survey.here().member(id);
-        return member != null && member.isLearner() && !new Safety(survey).isUp(member);
+    private static boolean isIgnored(long id, Survey survey) {
+        return !new Safety(survey).isWorkingVoter(id);
     }
 
     /** Returns why no alarm can be lifted now; null if nothing prevents it. */
     private @Nullable String obstacle(LocalState here, Survey survey, long now) {
         DatabaseSpace space = here.space();
-        if (!space.hasRoom()) {
+        if (!space.hasRoom() && !here.isLearner()) {
             return String.format(
                     Locale.ROOT,
                     "the file takes %.0f %% of the quota, and must be below %d %%; delete keys and"
@@ -105,7 +99,7 @@ final class AlarmLifting implements MaintenanceTask {
             return Safety.NO_QUORUM;
         }
         return survey.autopilots()
-                .filter(status -> !status.hasRoom())
+                .filter(status -> !status.hasRoom() && !isIgnored(status.memberId(), survey))
                 .findFirst()
                 .map(full -> "member " + here.name(full.memberId()) + " has no room yet")
                 .orElse(now < nextAttemptAt ? "the last attempt was only a moment ago" : null);

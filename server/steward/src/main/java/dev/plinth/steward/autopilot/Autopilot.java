@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The reconciler for {@code --autopilot}. It asks each {@link MaintenanceTask} for its plan, and
  * passes the most urgent step to the steward, but only while the cluster is healthy and the
- * autopilot is not paused. A task is <em>held</em> if it has work but may not act; the {@link
- * AutopilotLog} records why.
+ * autopilot is not paused. The tasks that end the alarm NOSPACE need only a quorum. A task is
+ * <em>held</em> if it has work but may not act; the {@link AutopilotLog} records why.
  */
 public final class Autopilot implements Reconciler {
     /** How many of the autopilot's intervals to wait after a survey that has led to no step. */
@@ -135,7 +135,8 @@ public final class Autopilot implements Reconciler {
 
     @Override
     public Step decide(Survey survey, long now) {
-        String healthProblem = new Safety(survey).healthProblem(interval.toNanos(STEADY_INTERVALS));
+        Safety safety = new Safety(survey);
+        String healthProblem = safety.healthProblem(interval.toNanos(STEADY_INTERVALS));
         choice = null;
         for (MaintenanceTask task : tasks.stream().filter(dueTasks::contains).toList()) {
             // A task that cannot act is only logged. The first one that can act gets the step.
@@ -148,7 +149,8 @@ public final class Autopilot implements Reconciler {
                 case MaintenanceTask.Act _ when isPaused(survey) ->
                         autopilotLog.heldRoutinely(
                                 task.action(), "it is paused until plinth ctl autopilot resume");
-                case MaintenanceTask.Act _ when healthProblem != null ->
+                case MaintenanceTask.Act act
+                        when healthProblem != null && !endsNoSpace(act.step(), safety) ->
                         autopilotLog.heldByUnhealthyCluster(task.action(), healthProblem);
                 case MaintenanceTask.Act act -> {
                     choice = new Choice(task, act);
@@ -158,6 +160,10 @@ public final class Autopilot implements Reconciler {
             dueTasks.remove(task);
         }
         return Step.NOTHING_TO_DO;
+    }
+
+    private static boolean endsNoSpace(Step step, Safety safety) {
+        return !(step instanceof Step.Change) && safety.lacksOnlySpace();
     }
 
     /**

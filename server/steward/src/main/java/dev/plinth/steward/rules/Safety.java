@@ -317,6 +317,25 @@ public record Safety(Survey survey) {
         return null;
     }
 
+    /**
+     * Whether the alarm NOSPACE is all that keeps the cluster from taking writes. The work that
+     * ends it cannot wait for a healthy cluster. It need not, because it takes no voter away.
+     */
+    public boolean lacksOnlySpace() {
+        return survey.hasQuorum()
+                && !here().membersWithAlarm(AlarmType.NOSPACE).isEmpty()
+                && here().membersWithAlarm(AlarmType.CORRUPT).isEmpty();
+    }
+
+    /**
+     * Whether a member votes and helps to commit entries. Only such a member may delay the end of
+     * NOSPACE, because any other could do so for ever.
+     */
+    public boolean isWorkingVoter(long id) {
+        ClusterMember member = here().member(id);
+        return member != null && !member.isLearner() && whyUnavailable(member) == null;
+    }
+
     private @Nullable String healthProblem(ClusterMember voter, long steadyNanos) {
         String name = here().name(voter.id());
         if (!isUp(voter)) {

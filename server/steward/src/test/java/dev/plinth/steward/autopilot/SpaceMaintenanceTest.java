@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.api.etcdserverpb.AlarmMember;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** When members defragment, warn and lift NOSPACE. Sizes are MiB of a quota of 1,000. */
 class SpaceMaintenanceTest {
@@ -125,6 +127,38 @@ class SpaceMaintenanceTest {
         cluster.raise(AlarmType.NOSPACE, learner.id);
         cluster.pass(60);
         assertThat(cluster.alarms).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void alarmEndsAlthoughAFullVoterIsDownOrHung(boolean isDown) {
+        cluster.members.forEach(member -> member.holds(1000, 100));
+        cluster.member(3).isUp = !isDown;
+        cluster.member(3).isDiskHung = !isDown;
+        cluster.member(3).hasPinnedPages = true;
+        cluster.raise(AlarmType.NOSPACE, 1);
+        cluster.raise(AlarmType.NOSPACE, 3);
+        cluster.pass(60);
+        assertThat(cluster.actions).contains("m1 defragments", "m2 defragments");
+        assertThat(cluster.alarms).isEmpty();
+    }
+
+    @Test
+    void fullLearnerDoesNotKeepTheAlarm() {
+        FakeMember learner = cluster.addLearner(false);
+        learner.holds(1000, 990);
+        cluster.raise(AlarmType.NOSPACE, 1);
+        cluster.raise(AlarmType.NOSPACE, learner.id);
+        cluster.pass(60);
+        assertThat(cluster.alarms).isEmpty();
+    }
+
+    @Test
+    void alarmStaysBesideTheAlarmCorrupt() {
+        cluster.raise(AlarmType.NOSPACE, 1);
+        cluster.raise(AlarmType.CORRUPT, 2);
+        cluster.pass(60);
+        assertThat(cluster.actions).isEmpty();
     }
 
     @Test

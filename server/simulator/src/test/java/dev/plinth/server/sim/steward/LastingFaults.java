@@ -39,7 +39,8 @@ final class LastingFaults {
         HELPER_FAILS_AFTER_REMOVAL,
         WRONG_KEYS,
         WRONG_KEYS_OF_NOBODY,
-        DEAD_LEARNER
+        DEAD_LEARNER,
+        FULL_WITHOUT_A_VOTER
     }
 
     private final StewardSimulation world;
@@ -106,6 +107,7 @@ final class LastingFaults {
                 time.after(random.nextLong(SECOND, 5 * SECOND), () -> provoke(other));
             }
             case DEAD_LEARNER -> fillAndKill(Objects.requireNonNull(learner), first);
+            case FULL_WITHOUT_A_VOTER -> fillWithout(first, voters.get(1));
         }
         time.after(
                 ROUND_NANOS,
@@ -129,7 +131,7 @@ final class LastingFaults {
             case DEAD_LEARNER -> hasLearner ? 3 : 0;
             case DISK_HANGS_DURING_REMOVAL -> world.isStatefulSet ? 1 : 3;
             case HELPER_FAILS_AFTER_REMOVAL -> world.isStatefulSet ? 0 : 2;
-            case HUNG_DISK, WRONG_KEYS, WRONG_KEYS_OF_NOBODY -> 1;
+            case HUNG_DISK, WRONG_KEYS, WRONG_KEYS_OF_NOBODY, FULL_WITHOUT_A_VOTER -> 1;
         };
     }
 
@@ -175,6 +177,20 @@ final class LastingFaults {
         voter.alarm(AlarmRequest.AlarmAction.ACTIVATE, AlarmType.NOSPACE, learner.volumeId);
     }
 
+    /** One voter stops or hangs. The others must defragment and lift the alarm without it. */
+    private void fillWithout(SimulatedPod absent, SimulatedPod other) {
+        world.pods.forEach(SimulatedPod::fill);
+        long fullId = random.nextBoolean() ? absent.volumeId : other.volumeId;
+        time.after(
+                StepCheck.HUNG_NANOS / 2,
+                () -> other.alarm(AlarmRequest.AlarmAction.ACTIVATE, AlarmType.NOSPACE, fullId));
+        if (random.nextBoolean()) {
+            absent.stayDown(ROUND_NANOS);
+        } else {
+            world.api.hang(absent, ROUND_NANOS);
+        }
+    }
+
     /** A steward is about to propose the removal of a pod's member. */
     void removing(SimulatedPod helper, SimulatedPod removed) {
         if (fault != Fault.DISK_HANGS_DURING_REMOVAL) {
@@ -206,9 +222,9 @@ final class LastingFaults {
         if (fault == null) {
             return;
         }
-        boolean isWhole =
-                voters().filter(pod -> !pod.isInjured && !pod.disk.hangs()).count()
-                        == world.cluster().confState().voters().size();
+        long working = voters().filter(pod -> !pod.isInjured && !pod.disk.hangs()).count();
+        int voterCount = world.cluster().confState().voters().size();
+        boolean isWhole = working == voterCount;
         for (SimulatedPod pod : world.pods) {
             AlarmStore alarms = pod.slot.isUp() ? pod.slot.opened().alarms() : null;
             mustEnd(
@@ -224,8 +240,12 @@ final class LastingFaults {
                     alarms != null && pod.knowsOfDamage() && !pod.saysWhyItWaits());
             mustEnd(
                     "liveness",
-                    pod.name + " keeps NOSPACE although all voters have room",
-                    alarms != null && isWhole && alarms.isActive(AlarmType.NOSPACE));
+                    pod.name + " keeps NOSPACE although a majority of the voters can make room",
+                    alarms != null
+                            && !pod.isInjured
+                            && !pod.disk.hangs()
+                            && 2 * working > voterCount
+                            && alarms.isActive(AlarmType.NOSPACE));
         }
         mustEnd(
                 "liveness",

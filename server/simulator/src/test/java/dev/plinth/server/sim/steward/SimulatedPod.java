@@ -3,6 +3,7 @@ package dev.plinth.server.sim.steward;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.raft.Message;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.WholeMember;
@@ -65,6 +66,8 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     private final Timeline time;
     private final RandomGenerator random;
     private final Log log;
+
+    private boolean isFilled;
 
     /** Null while no process runs. */
     private @Nullable StewardAssembly process;
@@ -172,8 +175,19 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     /** Takes away the quota that the running member's steward sees, or brings it back. */
     void giveRoom(boolean hasRoom) {
+        isFilled = false;
         if (quota != null) {
             quota.limitTo(hasRoom ? -1 : QUOTA_BYTES);
+        }
+    }
+
+    /** Makes the database look full until its next defragmentation, if that would free enough. */
+    void fill() {
+        giveRoom(true);
+        if (quota != null && slot.isUp()) {
+            Backend backend = slot.up().backend();
+            isFilled = backend.sizeInUseBytes() < backend.sizeBytes() * 3 / 4;
+            quota.limitTo(isFilled ? backend.sizeBytes() : -1);
         }
     }
 
@@ -489,6 +503,9 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         public void defragment(long patienceNanos) {
             world.steps.count("defragment");
             var _ = member.backend().defragment();
+            if (isFilled) {
+                giveRoom(true);
+            }
         }
 
         @Override

@@ -142,9 +142,12 @@ class StewardSimulationTest {
         /** The alarm NOSPACE of a dead learner stays. */
         DEAD_LEARNER_KEEPS_ITS_ALARM(
                 "dev.plinth.steward.autopilot.AlarmLifting",
-                "isSilentLearner",
+                "isIgnored",
                 "liveness",
                 returns(false)),
+        /** The work that ends NOSPACE waits for a healthy cluster. */
+        NOSPACE_WAITS_FOR_ALL_VOTERS(
+                Safety.class.getName(), "lacksOnlySpace", "liveness", returns(false)),
         /** A repair waits, and the member's report does not say why. */
         WAITS_IN_SILENCE(
                 Steward.class.getName(),
