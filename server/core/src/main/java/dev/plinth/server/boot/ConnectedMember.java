@@ -93,7 +93,7 @@ public final class ConnectedMember {
 
         RemoteCluster remote = new RemoteCluster(PeerHttp.keepingConnections(peers.dialer()));
         CorruptionCheckScheduler corruption =
-                new CorruptionCheckScheduler(config, localMember, engine.store(), remote, log);
+                new CorruptionCheckScheduler(config, localMember, engine, remote, log);
         // A member that founds a cluster has initial peers, and one that joins has existing
         // members.
         boolean isRestart = engine.initialPeers().isEmpty() && engine.existingMembers().isEmpty();

@@ -5,6 +5,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.agent.Timers;
+import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.config.FeatureGates.Gate;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
@@ -23,7 +24,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Runs the {@link CorruptionChecks}, which compare the members' keys: once after a restart, and
- * periodically on the leader. Flags and feature gates decide which checks run, and how often.
+ * periodically on the leader and on learners. Flags and feature gates decide which checks run, and
+ * how often.
  */
 final class CorruptionCheckScheduler {
     /**
@@ -43,10 +45,10 @@ final class CorruptionCheckScheduler {
     CorruptionCheckScheduler(
             ServerConfig config,
             LocalMember member,
-            KeyValueStore store,
+            OpenedStorage storage,
             RemoteCluster remote,
             Log log) {
-        this(config, member, checks(config, member, store, remote, log), log);
+        this(config, member, checks(config, member, storage, remote, log), log);
     }
 
     CorruptionCheckScheduler(
@@ -60,9 +62,10 @@ final class CorruptionCheckScheduler {
     private static CorruptionChecks checks(
             ServerConfig config,
             LocalMember member,
-            KeyValueStore store,
+            OpenedStorage storage,
             RemoteCluster remote,
             Log log) {
+        KeyValueStore store = storage.store();
         long timeoutNanos = config.raft().requestTimeoutNanos();
         return new CorruptionChecks(
                 member,
@@ -75,6 +78,11 @@ final class CorruptionCheckScheduler {
                     @Override
                     public List<HashResult> compactionHashes() {
                         return store.compactionHashes();
+                    }
+
+                    @Override
+                    public void markWrong() {
+                        storage.alarms().markOwnKeysWrong();
                     }
                 },
                 new PeerHashes(
@@ -122,8 +130,8 @@ final class CorruptionCheckScheduler {
     }
 
     /**
-     * Schedules the leader's periodic checks: one hashes all current keys, the other only compares
-     * the hashes that compactions have computed.
+     * Schedules the periodic checks: one hashes all current keys, the other only compares the
+     * hashes that compactions have computed.
      */
     void schedulePeriodicChecks(Timers timers, Executor background) {
         long fullCheckIntervalNanos = config.maintenance().corruptCheckNanos();
@@ -146,8 +154,8 @@ final class CorruptionCheckScheduler {
     }
 
     /**
-     * Runs a check periodically while this member is the leader. A check never runs twice at the
-     * same time, but it does not wait for the other kind of check.
+     * Runs a check periodically while this member is the leader or a learner. A check never runs
+     * twice at the same time, but it does not wait for the other kind of check.
      *
      * <p>An idle keyspace is <em>quiescent</em>: it sends no heartbeats, and runs its timers only
      * twice a minute. A check would wake all its replicas. So while a keyspace's applied index
@@ -164,11 +172,12 @@ final class CorruptionCheckScheduler {
         timers.every(
                 intervalNanos,
                 () -> {
-                    boolean isLeader = member.leaderId() == member.memberId();
+                    boolean isChecking =
+                            member.leaderId() == member.memberId() || member.isLearner();
                     boolean isUnchanged =
                             timers.mayQuiesce() && checkedIndex.get() == member.appliedIndex();
                     boolean canSkip = isUnchanged && skipped.incrementAndGet() < skipsMax;
-                    if (isLeader && !canSkip && isRunning.compareAndSet(false, true)) {
+                    if (isChecking && !canSkip && isRunning.compareAndSet(false, true)) {
                         if (timers.mayQuiesce()) {
                             checkedIndex.set(member.appliedIndex());
                             skipped.set(0);

@@ -36,6 +36,11 @@ class CorruptionCheckSchedulerTest {
                         read.add("compactions");
                         return List.of();
                     }
+
+                    @Override
+                    public void markWrong() {
+                        throw new AssertionError("no member has answered");
+                    }
                 },
                 new PeerHashes(member, (_, _) -> null),
                 MINUTE,

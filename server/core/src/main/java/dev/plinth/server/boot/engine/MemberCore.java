@@ -182,6 +182,15 @@ public record MemberCore(
                         new MemoryPlan(heapBytes),
                         logBytesMax,
                         random);
+        // A new member replays the log from before its own addition, so it may not be listed yet.
+        Long ownId = consensus.member().memberId();
+        quota.enforceOnlyAsVoter(
+                () -> {
+                    ClusterMember self = engine.membership().view().members().get(ownId);
+                    return self != null && !self.isLearner();
+                },
+                clock,
+                log);
         if (config.raft().catchesUpFromDisk()) {
             consensus.catchUpFrom(
                     new TieredStorage.LogFiles(

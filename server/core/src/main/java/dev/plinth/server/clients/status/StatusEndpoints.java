@@ -81,6 +81,7 @@ public final class StatusEndpoints {
      */
     private static final String PREFER_WARM = "prefer_warm";
 
+    private static final String WRONG_KEYS = "the keys of this learner differ from the voters'";
     private static final String WARMING_UP = "the process is still warming up";
 
     private static final List<String> READY_CHECKS =
@@ -202,6 +203,10 @@ public final class StatusEndpoints {
                 respondUnhealthy(response, "ALARM " + name);
                 return;
             }
+        }
+        if (state.alarms().hasWrongKeys() && !excluded.contains(AlarmType.CORRUPT.name())) {
+            respondUnhealthy(response, WRONG_KEYS);
+            return;
         }
         // A damaged member skips this test, so that the probe below reports the damage instead.
         if (!serializable && !member.expectsLeader() && member.damage() == null) {
@@ -424,7 +429,7 @@ public final class StatusEndpoints {
                     result.accept(
                             state.alarms().isActive(AlarmType.CORRUPT)
                                     ? "alarm activated: CORRUPT"
-                                    : null);
+                                    : state.alarms().hasWrongKeys() ? WRONG_KEYS : null);
             case DISK_STALL -> result.accept(watchdog.stallReason());
             case ROOM ->
                     result.accept(

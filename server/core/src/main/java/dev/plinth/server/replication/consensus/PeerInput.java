@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.consensus;
 
+import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
@@ -7,7 +8,9 @@ import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.replication.proposals.ForwardedProposals;
 import dev.plinth.server.replication.proposals.ProposalPacer;
+import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.walio.io.Clock;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongPredicate;
@@ -85,7 +88,7 @@ final class PeerInput implements MessageReceiver {
                 Message message = messages.get(i);
                 failover.onMessage(message);
                 if (message.type() == MessageType.PROP) {
-                    forwarded.add(message, ApplyBacklog.bytesOf(message.entries()), receivedNanos);
+                    queueProposal(message, receivedNanos);
                 } else if (isAccepted(node, message)) {
                     inbox.step(message);
                 }
@@ -95,6 +98,27 @@ final class PeerInput implements MessageReceiver {
             messages = List.of();
             reusableBatch.set(this);
         }
+    }
+
+    /**
+     * Queues a forwarded proposal, but not a learner's own alarm NOSPACE, which would stop the
+     * voters. etcd and Plinth up to 0.5.0 propose it. It must stay out of the log, because all
+     * members obey it from there.
+     */
+    private void queueProposal(Message proposal, long receivedNanos) {
+        List<Entry> entries = proposal.entries();
+        Message accepted = proposal;
+        List<Long> learners = publisher.members().learners();
+        if (!learners.isEmpty() && learners.contains(proposal.from())) {
+            entries = new ArrayList<>(entries);
+            if (entries.removeIf(entry -> AlarmStore.raisesNoSpace(entry, proposal.from()))) {
+                if (entries.isEmpty()) {
+                    return;
+                }
+                accepted = proposal.toBuilder().entries(entries).build();
+            }
+        }
+        forwarded.add(accepted, ApplyBacklog.bytesOf(entries), receivedNanos);
     }
 
     /**

@@ -25,6 +25,10 @@ import java.util.concurrent.TimeoutException;
  * it raises the alarm for member 0, which stands for no one. The alarm stops all writes until an
  * operator disarms it.
  *
+ * <p>A learner never causes the alarm, because it must not stop the voters. The leader only logs
+ * that it differs. The learner runs the periodic checks too, so that it can report itself as
+ * unhealthy.
+ *
  * <p>etcd raises the alarm for every member that differs from the leader, but the leader itself
  * could be wrong.
  *
@@ -37,6 +41,9 @@ public final class CorruptionChecks {
     private static final String REMEDY_FOR_MINORITY =
             "a majority has different keys: remove this member and add it again with an empty data"
                     + " directory";
+    private static final String REMEDY_FOR_LEARNER =
+            "compare all members with plinth ctl endpoint hashkv --cluster; if the voters are"
+                    + " right, remove the learner and add it again with an empty data directory";
     private static final String REMEDY_FOR_OWN_CHANGE =
             "its keys changed without a write, so its disk or memory is faulty: compare all"
                     + " members before removing it";
@@ -51,6 +58,9 @@ public final class CorruptionChecks {
 
         /** The hashes from recent compactions, newest revision first. */
         List<HashResult> compactionHashes();
+
+        /** Notes that this member is a learner whose keys differ from the voters'. */
+        void markWrong();
     }
 
     private final LocalMember member;
@@ -95,7 +105,7 @@ public final class CorruptionChecks {
         return !vote.isSplit() && !vote.minority().contains(member.memberId());
     }
 
-    /** Compares the current keys. Only for the leader. */
+    /** Compares the current keys. Only for the leader or a learner. */
     public void checkCurrent() throws InterruptedException, MvccException {
         HashResult before = localHashes.hash(CURRENT_REVISION);
         List<MemberHash> others = peers.fetchAt(before.revision());
@@ -114,7 +124,10 @@ public final class CorruptionChecks {
             return;
         }
         warnOfDifferences("same compact revision then hashes must match", before, others);
-        if (!raiseAlarms(vote(before, others)) && !raiseAlarmIfAnyAhead(others, before, after)) {
+        HashVote vote = vote(before, others);
+        if (!raiseAlarms(vote)
+                && !raiseAlarmIfAnyAhead(others, before, after)
+                && vote.minority().isEmpty()) {
             log.info("finished peer corruption check", "number-of-peers-checked", others.size());
         }
     }
@@ -127,6 +140,7 @@ public final class CorruptionChecks {
      */
     private boolean raiseAlarmIfAnyAhead(
             List<MemberHash> others, HashResult before, HashResult after) {
+        boolean isAnyAhead = false;
         for (MemberHash other : others) {
             if (other.currentRevision() > after.currentRevision()
                     || other.compactRevision() > after.compactRevision()) {
@@ -134,16 +148,23 @@ public final class CorruptionChecks {
                         "revision from follower must be less than or equal to leader's",
                         before,
                         other);
-                raiseAlarm(NOBODY, REMEDY_WITHOUT_MAJORITY);
-                return true;
+                isAnyAhead = true;
+                if (isLearner(other.memberId())) {
+                    reportLearner(other.memberId());
+                } else {
+                    raiseAlarm(
+                            member.isLearner() ? member.memberId() : NOBODY,
+                            REMEDY_WITHOUT_MAJORITY);
+                    break;
+                }
             }
         }
-        return false;
+        return isAnyAhead;
     }
 
     /**
      * Compares the hashes from compactions, which is cheaper than hashing all keys. Only for the
-     * leader.
+     * leader or a learner.
      */
     public void checkCompactions() throws InterruptedException {
         log.info(
@@ -168,7 +189,8 @@ public final class CorruptionChecks {
                             .filter(other -> other.compactRevision() == own.compactRevision())
                             .toList();
             warnOfDifferences("found different hash of a compaction", own, comparable);
-            if (raiseAlarms(vote(own, comparable))) {
+            HashVote vote = vote(own, comparable);
+            if (raiseAlarms(vote) || !vote.minority().isEmpty()) {
                 return;
             }
             if (comparable.size() == peers.othersCount()) {
@@ -206,13 +228,30 @@ public final class CorruptionChecks {
         return HashVote.of(member.members(), all);
     }
 
-    /** Raises the necessary alarms. Returns whether there were any. */
+    /** Raises the necessary alarms. Returns whether voters differ. */
     private boolean raiseAlarms(HashVote vote) {
         if (vote.isSplit()) {
             raiseAlarm(NOBODY, REMEDY_WITHOUT_MAJORITY);
         }
         vote.minority().forEach(memberId -> raiseAlarm(memberId, REMEDY_FOR_MINORITY));
-        return vote.isSplit() || !vote.minority().isEmpty();
+        return vote.isSplit() || !vote.minority().stream().allMatch(this::isLearner);
+    }
+
+    private boolean isLearner(long memberId) {
+        return member.members().stream()
+                .anyMatch(each -> each.id() == memberId && each.isLearner());
+    }
+
+    private void reportLearner(long memberId) {
+        log.error(
+                "the keys of a learner differ from the voters'",
+                "member-id",
+                MemberIds.text(memberId),
+                "remedy",
+                REMEDY_FOR_LEARNER);
+        if (memberId == member.memberId()) {
+            localHashes.markWrong();
+        }
     }
 
     /**
@@ -257,7 +296,15 @@ public final class CorruptionChecks {
                 other.hash());
     }
 
+    /** Raises the alarm, unless a learner is its subject or would be its sender. */
     private void raiseAlarm(long memberId, String remedy) {
+        if (isLearner(memberId)) {
+            reportLearner(memberId);
+            return;
+        }
+        if (member.isLearner()) {
+            return;
+        }
         AlarmRequest alarm =
                 AlarmRequest.newBuilder()
                         .setAction(AlarmRequest.AlarmAction.ACTIVATE)

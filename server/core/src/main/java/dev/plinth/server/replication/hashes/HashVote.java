@@ -15,11 +15,12 @@ import java.util.stream.Collectors;
  * <p>A member is only considered wrong if more than half of all voters have the same keys and it
  * has different ones. That majority must have at least two voters, because a single one could
  * itself be wrong. Members that do not respond or are behind count for no side. Learners do not
- * count either, because they have copied their keys from a voter, possibly from the wrong one. Two
- * hashes can only be compared if both members have compacted at the same revision.
+ * count either, because they have copied their keys from a voter, possibly from the wrong one. A
+ * learner is wrong if it differs from the majority, or from voters that do not differ from each
+ * other. Two hashes can only be compared if both members have compacted at the same revision.
  *
  * @param minority the members that are wrong
- * @param isSplit whether members differ without a majority
+ * @param isSplit whether voters differ without a majority
  */
 record HashVote(List<Long> minority, boolean isSplit) {
     private static final int MAJORITY_SIZE_MIN = 2;
@@ -54,11 +55,15 @@ record HashVote(List<Long> minority, boolean isSplit) {
                         /* isSplit= */ false);
             }
         }
-        boolean isSplit =
-                membersByFingerprint.keySet().stream()
-                        .anyMatch(fingerprint ->
-                                !membersDifferingFrom(fingerprint, membersByFingerprint).isEmpty());
-        return new HashVote(List.of(), isSplit);
+        List<Long> contradicted =
+                membersByFingerprint.entrySet().stream()
+                        .filter(group -> group.getValue().stream().anyMatch(voters::contains))
+                        .flatMap(group ->
+                                membersDifferingFrom(group.getKey(), membersByFingerprint).stream())
+                        .sorted()
+                        .toList();
+        boolean isSplit = contradicted.stream().anyMatch(voters::contains);
+        return new HashVote(isSplit ? List.of() : contradicted, isSplit);
     }
 
     /**

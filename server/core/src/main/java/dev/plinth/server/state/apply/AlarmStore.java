@@ -6,8 +6,11 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.plinth.api.etcdserverpb.AlarmMember;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +41,11 @@ public final class AlarmStore {
 
     private static final byte[] PAUSE_KEY = "plinthAutopilotPausedSince".getBytes(US_ASCII);
 
+    /** A member's own alarm is no longer than this, because it names no user. */
+    private static final int ALARM_ENTRY_BYTES_MAX = 40;
+
     private Backend backend;
+    private volatile boolean hasWrongKeys;
     private volatile List<AlarmMember> active = List.of();
     private volatile @Nullable Instant pausedSince;
 
@@ -88,6 +95,38 @@ public final class AlarmStore {
                 .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
                 .setAlarmValue(RESUME)
                 .build();
+    }
+
+    /** Whether a proposed entry raises the alarm NOSPACE for this member. */
+    public static boolean raisesNoSpace(Entry entry, long memberId) {
+        if (entry.type() != EntryType.NORMAL || entry.dataLength() > ALARM_ENTRY_BYTES_MAX) {
+            return false;
+        }
+        try {
+            AlarmRequest request =
+                    InternalRaftRequest.parser()
+                            .parseFrom(entry.dataArray(), entry.dataOffset(), entry.dataLength())
+                            .getAlarm();
+            return request.getAction() == AlarmRequest.AlarmAction.ACTIVATE
+                    && request.getAlarm() == AlarmType.NOSPACE
+                    && request.getMemberID() == memberId;
+        } catch (InvalidProtocolBufferException _) {
+            // A request of the V2 API has another form.
+            return false;
+        }
+    }
+
+    /**
+     * Notes that this learner has found its keys to differ from the voters'. That only fails its
+     * own health checks, until it restarts, because the alarm CORRUPT would stop the voters.
+     */
+    public void markOwnKeysWrong() {
+        hasWrongKeys = true;
+    }
+
+    /** Whether {@link #markOwnKeysWrong} was called. */
+    public boolean hasWrongKeys() {
+        return hasWrongKeys;
     }
 
     /** When the pause of the autopilot began; null if it is not paused. */

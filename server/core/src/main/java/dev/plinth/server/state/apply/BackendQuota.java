@@ -3,7 +3,12 @@ package dev.plinth.server.state.apply;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.observability.Log;
+import dev.plinth.walio.io.Clock;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -12,6 +17,9 @@ import java.util.function.LongSupplier;
  * <p>A request is allowed if the size plus the request's charge is below the limit. The
  * <em>charge</em> estimates how many bytes a request adds. A request with no charge is always
  * allowed. Any thread may use this class.
+ *
+ * <p>Only the quotas of voters count. A learner must store whatever the voters accept, and its
+ * alarm would stop their writes. So it only warns.
  */
 public final class BackendQuota {
     public static final long DEFAULT_BYTES = 2L << 30;
@@ -19,9 +27,12 @@ public final class BackendQuota {
     public static final long LEASE_CHARGE_BYTES = 64;
 
     private static final long PUT_OVERHEAD_BYTES = 256;
+    private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
     private volatile long limitBytes;
     private final LongSupplier sizeBytes;
+    private volatile BooleanSupplier isVoter = () -> true;
+    private volatile Runnable warn = () -> {};
 
     /**
      * @param configuredBytes 0 for the default; negative for no limit
@@ -36,6 +47,28 @@ public final class BackendQuota {
         limitBytes = configuredBytes == 0 ? DEFAULT_BYTES : configuredBytes;
     }
 
+    /** Makes the limit refuse requests only while this member votes. */
+    public void enforceOnlyAsVoter(BooleanSupplier isVoter, Clock clock, Log log) {
+        AtomicLong nextWarningNanos = new AtomicLong(clock.monotonicNanos());
+        this.isVoter = isVoter;
+        warn =
+                () -> {
+                    long now = clock.monotonicNanos();
+                    long due = nextWarningNanos.get();
+                    if (now - due >= 0
+                            && nextWarningNanos.compareAndSet(due, now + WARNING_PAUSE_NANOS)) {
+                        log.warn(
+                                "the database exceeds its quota, and keeps growing because this"
+                                        + " member has no vote",
+                                "quota-size-bytes",
+                                limitBytes,
+                                "remedy",
+                                "defragment this member, or give it the --quota-backend-bytes of"
+                                        + " the voters");
+                    }
+                };
+    }
+
     /** The limit in effect; negative if there is none. */
     public long limitBytes() {
         return limitBytes;
@@ -44,7 +77,14 @@ public final class BackendQuota {
     /** Whether a request with this charge is allowed. */
     public boolean admits(long chargeBytes) {
         long limit = limitBytes;
-        return limit < 0 || chargeBytes == 0 || sizeBytes.getAsLong() + chargeBytes < limit;
+        if (limit < 0 || chargeBytes == 0 || sizeBytes.getAsLong() + chargeBytes < limit) {
+            return true;
+        }
+        if (isVoter.getAsBoolean()) {
+            return false;
+        }
+        warn.run();
+        return true;
     }
 
     /** Whether not even the smallest put is allowed. */

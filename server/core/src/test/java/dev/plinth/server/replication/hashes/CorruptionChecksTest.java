@@ -37,6 +37,7 @@ class CorruptionChecksTest {
     private final Deque<HashResult> hashes = new ArrayDeque<>();
     private final Map<Long, MemberHash> responses = new HashMap<>();
     private final CapturedLog log = new CapturedLog();
+    private boolean isMarkedWrong;
     private final CorruptionChecks checks =
             new CorruptionChecks(
                     member,
@@ -49,6 +50,11 @@ class CorruptionChecksTest {
                         @Override
                         public List<HashResult> compactionHashes() {
                             return List.copyOf(hashes);
+                        }
+
+                        @Override
+                        public void markWrong() {
+                            isMarkedWrong = true;
                         }
                     },
                     new PeerHashes(member, (other, _) -> responses.get(other.id())),
@@ -130,8 +136,9 @@ class CorruptionChecksTest {
             }
         }
         member.members = members;
-        hashes.add(hash(hashOfMember[0], REVISION));
-        hashes.add(hash(hashOfMember[0], REVISION));
+        member.learner = hashOfMember[0] < 0;
+        hashes.add(hash(Math.abs(hashOfMember[0]), REVISION));
+        hashes.add(hash(Math.abs(hashOfMember[0]), REVISION));
     }
 
     static List<Arguments> clusters() {
@@ -147,9 +154,9 @@ class CorruptionChecksTest {
                 arguments("3-1-1", keys(BAD, GOOD, GOOD, 9, GOOD), List.of(1L, 4L)),
                 arguments("3-1, one away", keys(GOOD, GOOD, BAD, 0, GOOD), List.of(3L)),
                 arguments("2-1, two away", keys(GOOD, GOOD, BAD, 0, 0), List.of(NOBODY)),
-                arguments("a learner is wrong", keys(GOOD, GOOD, -BAD), List.of(3L)),
+                arguments("a learner is wrong", keys(GOOD, GOOD, -BAD), List.of()),
                 arguments("a learner has copied a voter", keys(BAD, GOOD, -BAD), List.of(NOBODY)),
-                arguments("one voter and a learner", keys(GOOD, -BAD), List.of(NOBODY)));
+                arguments("one voter and a learner", keys(GOOD, -BAD), List.of()));
     }
 
     private static long[] keys(long... hashOfMember) {
@@ -216,5 +223,38 @@ class CorruptionChecksTest {
         responses.put(3L, new MemberHash(3, REVISION + 1, GOOD, 1));
         checks.checkCurrent();
         assertThat(alarmed()).containsExactly(NOBODY);
+    }
+
+    @Test
+    void leaderNamesALearnerThatDiffersOrIsAheadOnlyInItsLog() throws Exception {
+        cluster(GOOD, -BAD, -GOOD);
+        responses.put(3L, new MemberHash(3, REVISION + 1, GOOD, 1));
+        checks.checkCurrent();
+        assertThat(alarmed()).isEmpty();
+        assertThat(isMarkedWrong).isFalse();
+        assertThat(log.text())
+                .contains(
+                        "the keys of a learner differ",
+                        "\"member-id\":\"2\"",
+                        "\"member-id\":\"3\"")
+                .doesNotContain("finished peer corruption check");
+    }
+
+    @Test
+    void learnerThatDiffersMarksOnlyItselfAndDoesNotStart() throws Exception {
+        cluster(-BAD, GOOD);
+        checks.checkCurrent();
+        assertThat(alarmed()).isEmpty();
+        assertThat(isMarkedWrong).isTrue();
+        cluster(-BAD, GOOD);
+        assertThat(checks.isConsistentAtStart()).isFalse();
+    }
+
+    @Test
+    void learnerLeavesTheAlarmForVotersToTheLeader() throws Exception {
+        cluster(-GOOD, GOOD, GOOD, BAD);
+        checks.checkCurrent();
+        assertThat(alarmed()).isEmpty();
+        assertThat(isMarkedWrong).isFalse();
     }
 }
