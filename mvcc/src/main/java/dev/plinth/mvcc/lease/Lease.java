@@ -17,6 +17,11 @@ final class Lease {
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
     final long id;
+
+    /** The lifetime that the log entry has asked for. The database has this on every member. */
+    final long storedTtlSeconds;
+
+    /** The lifetime on this member, whose election timeout may demand a longer one. */
     final long ttlSeconds;
 
     /**
@@ -51,9 +56,10 @@ final class Lease {
     /** Callbacks to run when the lease is gone or this member is no longer primary. */
     List<Runnable> waiters = new ArrayList<>(0);
 
-    Lease(long id, long ttlSeconds, long remainingTtlSeconds) {
+    Lease(long id, long storedTtlSeconds, long minTtlSeconds, long remainingTtlSeconds) {
         this.id = id;
-        this.ttlSeconds = ttlSeconds;
+        this.storedTtlSeconds = storedTtlSeconds;
+        this.ttlSeconds = Math.max(storedTtlSeconds, minTtlSeconds);
         this.remainingTtlSeconds = remainingTtlSeconds;
     }
 

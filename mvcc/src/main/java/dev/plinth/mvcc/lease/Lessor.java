@@ -122,10 +122,13 @@ public final class Lessor {
                     SchemaBucket.LEASE,
                     (key, value) -> {
                         LeaseRecord stored = LeaseRecord.decode(value);
-                        long ttl = Math.max(stored.ttlSeconds(), options.minTtlSeconds());
                         recovered.put(
                                 stored.id(),
-                                new Lease(stored.id(), ttl, stored.remainingTtlSeconds()));
+                                new Lease(
+                                        stored.id(),
+                                        stored.ttlSeconds(),
+                                        options.minTtlSeconds(),
+                                        stored.remainingTtlSeconds()));
                     });
             leases = recovered;
             heapBytes = leases.size() * LEASE_BYTES;
@@ -135,8 +138,13 @@ public final class Lessor {
         callbacks.forEach(Runnable::run);
     }
 
+    /** The shortest lifetime of a lease on this member, in seconds. */
+    public long minTtlSeconds() {
+        return options.minTtlSeconds();
+    }
+
     /**
-     * Grants a lease.
+     * Grants a lease. The database gets the requested lifetime, which is the same on all members.
      *
      * @return the granted lifetime in seconds, which may be longer than requested
      * @throws dev.plinth.mvcc.error.MvccException if the ID is 0 ("not found", as in etcd), the
@@ -149,13 +157,17 @@ public final class Lessor {
         if (ttlSeconds > LessorOptions.MAX_TTL_SECONDS) {
             throw Reason.LEASE_TTL_TOO_LARGE.exception();
         }
-        long ttl = Math.max(ttlSeconds, options.minTtlSeconds());
         lock.lock();
         try {
             if (leases.containsKey(id)) {
                 throw Reason.LEASE_EXISTS.exception();
             }
-            Lease lease = new Lease(id, ttl, /* remainingTtlSeconds= */ 0);
+            Lease lease =
+                    new Lease(
+                            id,
+                            Math.max(1, ttlSeconds),
+                            options.minTtlSeconds(),
+                            /* remainingTtlSeconds= */ 0);
             leases.put(id, lease);
             addHeapBytes(LEASE_BYTES);
             if (primaryTerm != NOT_PRIMARY) {
@@ -164,7 +176,7 @@ public final class Lessor {
                 schedule.scheduleCheckpoint(lease, nowNanos);
             }
             persist(lease);
-            return ttl;
+            return lease.ttlSeconds;
         } finally {
             lock.unlock();
         }
@@ -286,7 +298,8 @@ public final class Lessor {
     }
 
     private void persist(Lease lease) {
-        LeaseRecord stored = new LeaseRecord(lease.id, lease.ttlSeconds, lease.remainingTtlSeconds);
+        LeaseRecord stored =
+                new LeaseRecord(lease.id, lease.storedTtlSeconds, lease.remainingTtlSeconds);
         backend.beginMaintenance();
         try {
             backend.put(SchemaBucket.LEASE, Bytes.ofLong(lease.id), stored.encode());

@@ -103,7 +103,11 @@ final class LeaseService {
     void grant(LeaseGrantRequest request, UnaryCall call) throws RefusedException {
         space.check(BackendQuota.LEASE_CHARGE_BYTES);
         memory.checkGrant();
-        LeaseGrantRequest withId = request;
+        // The response promises this member's shortest lifetime, and the leader's may be shorter.
+        LeaseGrantRequest withId =
+                request.toBuilder()
+                        .setTTL(Math.max(request.getTTL(), lessor.minTtlSeconds()))
+                        .build();
         // 0 lets the server choose the id, which must be positive.
         while (withId.getID() == 0) {
             withId = withId.toBuilder().setID(member.nextRequestId() & Long.MAX_VALUE).build();

@@ -1,0 +1,102 @@
+package dev.plinth.server.state.apply;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Says whether prefix quotas refuse entries. etcd executes every put, so a {@link ClusterRow}
+ * switches the quotas off while an etcd is a member. Without the row they are on, as they were for
+ * the entries of Plinth up to 0.5.0.
+ *
+ * <p>etcd skips that row. So a member <em>presumes</em> that the quotas are off if etcd has written
+ * its database, or if it meets an etcd before it has the row. A wrong presumption matters only for
+ * writes that race for the last room of a quota, because the member that receives a write checks it
+ * before it proposes it. The next row ends the presumption.
+ *
+ * <p>The apply loop applies the rows. Any thread may call the other methods.
+ */
+public final class QuotaSwitch {
+    private static final String ROW = "plinthPrefixQuotas";
+
+    public static final ClusterRow ON = new ClusterRow(ROW, "on");
+    public static final ClusterRow OFF = new ClusterRow(ROW, "off");
+
+    /** No entry has this value. A member writes it only into its own database. */
+    private static final ClusterRow PRESUMED_OFF = new ClusterRow(ROW, "presumed-off");
+
+    private final AtomicReference<@Nullable ClusterRow> row = new AtomicReference<>();
+    private volatile boolean mayProposeExcess;
+
+    /**
+     * Prepares a database that was just opened. The change becomes durable with the first
+     * checkpoint, which also ends the evidence of who had written the database.
+     *
+     * @param mayBeFromEtcd whether another program than Plinth has written it last
+     * @param isKeyspace a keyspace has no member that runs etcd, but it may have been made from a
+     *     snapshot of a main store with the row
+     */
+    public static void prepare(Backend backend, boolean mayBeFromEtcd, boolean isKeyspace) {
+        boolean needsChange =
+                isKeyspace
+                        ? ClusterRow.read(backend, ROW) != null
+                        : mayBeFromEtcd && backend.consistentIndex() > 0;
+        if (!needsChange) {
+            return;
+        }
+        backend.beginMaintenance();
+        try {
+            if (isKeyspace) {
+                backend.delete(SchemaBucket.CLUSTER, ROW.getBytes(UTF_8));
+            } else {
+                PRESUMED_OFF.writeTo(backend);
+            }
+        } finally {
+            backend.endMaintenance();
+        }
+    }
+
+    void recover(Backend backend) {
+        String value = ClusterRow.read(backend, ROW);
+        row.set(value == null ? null : new ClusterRow(ROW, value));
+    }
+
+    /** Follows a row that an entry has written, if it is the switch. */
+    public void apply(ClusterRow written) {
+        if (written.name().equals(ROW)) {
+            row.set(written);
+        }
+    }
+
+    /** Presumes that the quotas are off, unless this member has a row. */
+    public void presumeOffIfUnset() {
+        var _ = row.compareAndSet(null, PRESUMED_OFF);
+    }
+
+    /** Whether entries are executed although they exceed a quota. */
+    public boolean isOff() {
+        ClusterRow current = row.get();
+        return current != null && !current.equals(ON);
+    }
+
+    /** Whether the quotas are off on this member, but no entry has said so. */
+    public boolean isPresumed() {
+        return PRESUMED_OFF.equals(row.get());
+    }
+
+    /**
+     * Sets whether it is safe to propose writes that exceed a quota while the quotas are off. It is
+     * not if any member might still refuse them.
+     */
+    public void allowExcess(boolean isSafe) {
+        mayProposeExcess = isSafe;
+    }
+
+    /** Whether this member proposes its clients' writes without checking the quotas. */
+    public boolean proposesExcess() {
+        return mayProposeExcess && OFF.equals(row.get());
+    }
+}

@@ -1,0 +1,70 @@
+package dev.plinth.server.process.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.server.harness.ClusterNode;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Members change between the real etcd and Plinth while clients write beyond a prefix quota. */
+class QuotaBesideEtcdIT {
+    private static final String OFF = "prefix quotas are off";
+    private static final String ON = "prefix quotas are on again";
+
+    @TempDir private Path dir = Path.of("");
+    private final List<ClusterNode> members = new ArrayList<>();
+    private int keyCount;
+
+    @AfterEach
+    void stop() {
+        members.forEach(ClusterNode::close);
+    }
+
+    @Test
+    void membersHaveTheSameKeysOnTheWayFromEtcdAndBack() {
+        for (int i = 1; i <= 3; i++) {
+            members.add(ClusterNode.etcd("m" + i, dir));
+        }
+        String cluster = ClusterNode.cluster(members);
+        members.forEach(node -> node.start(cluster, "new", List.of()));
+        members.forEach(node -> node.process().awaitReady());
+        ClusterNode first = members.getFirst();
+        ClusterNode last = members.getLast();
+        put(first, "/plinth/quota//a/", "keys=1");
+
+        // No row precedes the puts that the first member misses. The last one has skipped the row.
+        for (ClusterNode node : members) {
+            node.process().stop();
+            exceedQuota(node == last ? first : last);
+            node.startAgainAsPlinth().process().awaitReady();
+            ClusterNode.assertSameHash(members);
+            if (node == first) {
+                first.process().awaitLine(OFF);
+            }
+        }
+        first.process().awaitLine(ON);
+        assertThatThrownBy(() -> exceedQuota(first)).hasStackTraceContaining("quota of prefix");
+
+        last.process().stop();
+        last.startAgainAsEtcd().process().awaitReady();
+        exceedQuota(last);
+        ClusterNode.assertSameHash(members);
+        assertThat(first.revision()).isEqualTo(last.revision());
+    }
+
+    private void exceedQuota(ClusterNode at) {
+        for (int i = 0; i < 2; i++) {
+            put(at, "/a/" + keyCount++, "");
+        }
+    }
+
+    private static void put(ClusterNode at, String key, String value) {
+        at.putPatiently(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8(value));
+    }
+}
