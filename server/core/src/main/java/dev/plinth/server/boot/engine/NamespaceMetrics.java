@@ -3,7 +3,7 @@ package dev.plinth.server.boot.engine;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.mvcc.quota.NamespaceUsage;
 import dev.plinth.server.observability.Metrics;
-import java.nio.charset.StandardCharsets;
+import dev.plinth.server.observability.SafeText;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
@@ -47,8 +47,7 @@ final class NamespaceMetrics {
             NamespaceQuotas quotas, ToDoubleFunction<NamespaceUsage> value) {
         Map<String, Double> values = new LinkedHashMap<>();
         for (NamespaceUsage usage : quotas.usages()) {
-            values.put(
-                    new String(usage.prefix(), StandardCharsets.UTF_8), value.applyAsDouble(usage));
+            values.put(SafeText.of(usage.prefix()), value.applyAsDouble(usage));
         }
         return values;
     }
