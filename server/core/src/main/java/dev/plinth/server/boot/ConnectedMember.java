@@ -31,6 +31,7 @@ import dev.plinth.server.replication.reads.SlowReadLog;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
 import dev.plinth.server.replication.reconfiguration.SuccessorFinder;
 import dev.plinth.server.replication.versions.Downgrades;
+import dev.plinth.server.replication.versions.QuotaSwitchMonitor;
 import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.threads.CallThreads;
 import dev.plinth.walio.io.Clock;
@@ -61,6 +62,7 @@ public final class ConnectedMember {
 
     private final OpenedStorage engine;
     private final SuccessorFinder successorFinder;
+    private final QuotaSwitchMonitor quotaSwitch;
     private final Loops loops;
     private final LocalLeases localLeases;
     private final ClusterCalls membershipCalls;
@@ -107,6 +109,14 @@ public final class ConnectedMember {
                         localMember, transport, engine.alarms()::mayBeCorrupt, peers.fitToLead());
         Consumer<Timers> addDamageTasks =
                 new DamageSetup(context).createTasks(engine, core, successorFinder, startAgain);
+        quotaSwitch =
+                new QuotaSwitchMonitor(
+                        localMember,
+                        engine.alarms().quotaSwitch(),
+                        engine.store().quotas(),
+                        transport.programs(),
+                        id -> transport.connectedSinceNanos(id).isPresent(),
+                        log);
         loops =
                 new Loops(
                         clock,
@@ -220,6 +230,6 @@ public final class ConnectedMember {
      * @param onReady runs once, when the cluster knows the member
      */
     void addMainTasks(Runnable onReady) {
-        periodic.addMainTasks(timers, onReady);
+        periodic.addMainTasks(timers, quotaSwitch, onReady);
     }
 }

@@ -21,6 +21,7 @@ import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.versions.ClusterVersionMonitor;
 import dev.plinth.server.replication.versions.DowngradeMonitor;
 import dev.plinth.server.replication.versions.MemberVersionPoller;
+import dev.plinth.server.replication.versions.QuotaSwitchMonitor;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.snapshot.ReceivedSnapshots;
 import dev.plinth.server.state.storage.DataDir;
@@ -76,7 +77,7 @@ final class PeriodicTasks {
      *
      * @param onReady runs once, when the cluster knows the member
      */
-    void addMainTasks(Timers timers, Runnable onReady) {
+    void addMainTasks(Timers timers, QuotaSwitchMonitor quotaSwitch, Runnable onReady) {
         LocalMember local = services.state().member();
         MemberPublisher memberPublisher =
                 new MemberPublisher(
@@ -88,6 +89,8 @@ final class PeriodicTasks {
                             // The member has applied its own entry, so it no longer replays old
                             // cluster versions.
                             storage.version().markCaughtUp();
+                            quotaSwitch.markCaughtUp();
+                            quotaSwitch.check();
                             services.threads().background().execute(onReady);
                         },
                         log);
@@ -111,6 +114,8 @@ final class PeriodicTasks {
                     return local.clusterVersion() != null;
                 });
         timers.every(500 * MILLI, updateClusterVersion);
+        quotaSwitch.register(metrics);
+        timers.every(500 * MILLI, quotaSwitch::check);
         long downgradeCheckNanos = config.maintenance().downgradeCheckNanos();
         if (downgradeCheckNanos > 0) {
             timers.every(downgradeCheckNanos, downgrade::finishIfComplete);

@@ -73,6 +73,7 @@ public final class RuleEvaluation {
             SlowCallRules.apply(evaluation, slowCalls);
         }
         evaluation.checkShortages();
+        evaluation.checkPrefixQuotas();
         StorageRules.apply(evaluation);
         ClusterRules.apply(evaluation);
         evaluation.checkCertificates();
@@ -129,6 +130,16 @@ public final class RuleEvaluation {
                         };
                 addFinding(Severity.ERROR, topic, each.text(), each.remedy());
             }
+        }
+    }
+
+    private void checkPrefixQuotas() {
+        if (metrics.sum("plinth_namespace_quotas_off") > 0) {
+            addFinding(
+                    Severity.WARNING,
+                    "quota",
+                    "prefix quotas are off, because a member runs etcd or may come back as etcd",
+                    "Replace each etcd with Plinth, and start or remove the members that are down.");
         }
     }
 

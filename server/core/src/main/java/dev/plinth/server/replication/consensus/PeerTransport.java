@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.consensus;
 
 import dev.plinth.raft.Message;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.List;
 import java.util.OptionalLong;
@@ -61,6 +62,11 @@ public interface PeerTransport {
      * @param condition must be safe to call on any thread
      */
     default void refuseOlderMembersWhile(BooleanSupplier condition) {}
+
+    /** What the other members run. A transport that only Plinth speaks records nothing. */
+    default PeerPrograms programs() {
+        return new PeerPrograms();
+    }
 
     /** The transport of a single-member cluster: it drops everything. */
     PeerTransport NONE =

@@ -2,6 +2,7 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.origin.Origin;
 import java.util.Set;
@@ -15,6 +16,7 @@ import java.util.function.Supplier;
 public final class MessageFilter {
     private final long localId;
     private final Log log;
+    private final PeerPrograms programs = new PeerPrograms();
     private volatile Set<Long> removed = Set.of();
     private volatile BooleanSupplier refusesOlder = () -> false;
     private volatile Supplier<Origin> localOrigin = () -> Origin.NONE;
@@ -22,6 +24,11 @@ public final class MessageFilter {
     public MessageFilter(long localId, Log log) {
         this.localId = localId;
         this.log = log.with("local-member-id", MemberIds.text(localId));
+    }
+
+    /** What the members that were let in run. */
+    public PeerPrograms programs() {
+        return programs;
     }
 
     public void setRemoved(Set<Long> ids) {

@@ -6,6 +6,7 @@ import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHttp;
@@ -99,6 +100,11 @@ public final class NettyPeerTransport implements PeerTransport, OriginStore.Peer
     @Override
     public Set<Long> removedIds() {
         return filter.removed();
+    }
+
+    @Override
+    public PeerPrograms programs() {
+        return filter.programs();
     }
 
     @Override

@@ -350,6 +350,7 @@ final class StreamReader {
                     status.setCold(false);
                     status.setOrigin(PeerHeaders.origin(response.headers()));
                 }
+                filter.programs().record(memberId, PeerHeaders.program(response.headers()));
                 isAccepted = true;
                 status.activate();
                 streamLog().info("established TCP streaming connection with remote peer");

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <p>This class also records whether the autopilot, Plinth's automatic maintenance, is paused. The
  * log entry for a pause deactivates an alarm of a type that does not exist, so etcd and earlier
  * releases apply it without any effect. The pause is stored in bucket {@code cluster}, so no list
- * of alarms shows it. A restore deletes it.
+ * of alarms shows it. A restore deletes it. The {@link QuotaSwitch} is read together with the
+ * alarms.
  */
 public final class AlarmStore {
     private static final byte[] NO_VALUE = {};
@@ -44,6 +45,7 @@ public final class AlarmStore {
     /** A member's own alarm is no longer than this, because it names no user. */
     private static final int ALARM_ENTRY_BYTES_MAX = 40;
 
+    private final QuotaSwitch quotaSwitch = new QuotaSwitch();
     private Backend backend;
     private volatile boolean hasWrongKeys;
     private volatile List<AlarmMember> active = List.of();
@@ -64,6 +66,7 @@ public final class AlarmStore {
         from.forEach(SchemaBucket.ALARM, (key, _) -> found.add(decode(key)));
         byte[] pause = from.get(SchemaBucket.CLUSTER, PAUSE_KEY);
         pausedSince = pause == null ? null : Instant.parse(new String(pause, US_ASCII));
+        quotaSwitch.recover(from);
         backend = from;
         active = List.copyOf(found);
     }
@@ -132,6 +135,10 @@ public final class AlarmStore {
     /** When the pause of the autopilot began; null if it is not paused. */
     public @Nullable Instant autopilotPausedSince() {
         return pausedSince;
+    }
+
+    public QuotaSwitch quotaSwitch() {
+        return quotaSwitch;
     }
 
     public List<AlarmMember> active() {

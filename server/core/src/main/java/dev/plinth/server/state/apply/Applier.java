@@ -125,7 +125,7 @@ public final class Applier {
         this.executor =
                 new TxnExecutor(
                         lessor,
-                        new NamespaceCheck(store.quotas()),
+                        new NamespaceCheck(store.quotas(), alarms.quotaSwitch()::isOff),
                         recorder.operations(),
                         responseMemory);
         this.authApplier = state.auth();
@@ -493,6 +493,7 @@ public final class Applier {
         ClusterRow row = entry.clusterRow();
         if (row != null) {
             cluster.setRow(row);
+            alarms.quotaSwitch().apply(row);
         }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();

@@ -15,6 +15,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.text.JsonStrings;
 import java.util.Locale;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,15 +24,24 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>This class has no state of its own. A write is checked when its entry is applied, against the
  * view of the store that it is about to change. It may also be checked before it is proposed,
- * against any view. The result depends only on the view and its usage counts, so all members decide
- * the same way.
+ * against any view. The result depends only on the view, its usage counts and the {@link
+ * QuotaSwitch}, so all members decide the same way.
  */
 public final class NamespaceCheck {
     private final NamespaceQuotas quotas;
+    private final BooleanSupplier isOff;
 
     /** Creates a check for the quotas of a store. */
     public NamespaceCheck(NamespaceQuotas quotas) {
+        this(quotas, () -> false);
+    }
+
+    /**
+     * Creates a check that allows everything while {@code isOff} holds; see {@link QuotaSwitch}.
+     */
+    public NamespaceCheck(NamespaceQuotas quotas, BooleanSupplier isOff) {
         this.quotas = quotas;
+        this.isOff = isOff;
     }
 
     /** Checks a put outside a transaction. */
@@ -105,8 +115,8 @@ public final class NamespaceCheck {
         }
     }
 
-    private static void refuseIfExceeded(@Nullable QuotaExcess excess) throws RefusedException {
-        if (excess != null) {
+    private void refuseIfExceeded(@Nullable QuotaExcess excess) throws RefusedException {
+        if (excess != null && !isOff.getAsBoolean()) {
             throw RefusedException.of(EtcdError.NAMESPACE_QUOTA_EXCEEDED, text(excess));
         }
     }

@@ -8,6 +8,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.apply.QuotaSwitch;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -98,9 +99,12 @@ public final class BackendOpener {
         // The file may use half of the memory as page cache. The other half is for the heap, the
         // key index and other programs.
         database.limitCache(() -> options.memoryBytes().getAsLong() / 2);
+        // etcd makes the checksums void with its first commit, and its snapshots have none.
+        boolean mayBeFromEtcd = !database.hasFoundChecksums();
         Backend backend;
         try {
             backend = Backend.open(database, backendOptions());
+            QuotaSwitch.prepare(backend, mayBeFromEtcd, config.identity().isKeyspace());
         } catch (RuntimeException e) {
             // The database must be closed, because its lock would stop a repair, or another start
             // in this process.

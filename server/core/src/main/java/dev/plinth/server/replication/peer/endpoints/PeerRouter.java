@@ -131,6 +131,9 @@ public final class PeerRouter implements PeerRequests {
             return RequestBody.discardThen(
                     () -> exchange.refuse(412, PeerHeaders.INCOMPATIBLE_VERSION));
         }
+        if (sender != null && !filter.isRemoved(sender)) {
+            filter.programs().record(sender, PeerHeaders.program(exchange.headers()));
+        }
         return endpoint.begin(exchange);
     }
 }

@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.origin.Origin;
 import io.netty.handler.codec.http.HttpHeaders;
@@ -130,6 +131,22 @@ public final class PeerHeaders {
                 "%s: remote[%s]=%s, local=%s"
                         .formatted(reason, headers.get(FROM, ""), theirVersion, self.release()));
         return INCOMPATIBLE_VERSION;
+    }
+
+    /**
+     * The program that has sent a request or a response. Plinth up to 0.4.0 has no header of its
+     * own, but it lacks those that Go's HTTP library adds.
+     */
+    public static PeerPrograms.Program program(HttpHeaders headers) {
+        if (headers.contains(ORIGIN)) {
+            return PeerPrograms.Program.PLINTH;
+        }
+        boolean isFromGo =
+                headers.get("User-Agent", "").startsWith("Go-http-client")
+                        || headers.contains("Date");
+        return isFromGo && !headers.contains(ACCESS)
+                ? PeerPrograms.Program.ETCD
+                : PeerPrograms.Program.OLDER_PLINTH;
     }
 
     /** The sender's id; null if the header is missing or invalid. */
