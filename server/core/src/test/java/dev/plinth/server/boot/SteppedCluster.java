@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * Whole members with their upkeep and with short logs, on the test's thread. Time only passes when
  * the test says so, and the network loses nothing.
  */
-final class SteppedCluster implements AutoCloseable {
+public final class SteppedCluster implements AutoCloseable {
     private static final long TICK_NANOS = 100_000_000L;
 
     private record Links(MessageReceiver inbox, SnapshotSource states, SnapshotSink received) {}
@@ -61,7 +61,7 @@ final class SteppedCluster implements AutoCloseable {
             };
 
     /** One member, also while it is down. */
-    final class Node implements PeerTransport {
+    public final class Node implements PeerTransport {
         final String name = "m" + nodes.size();
 
         /** How many snapshots it has received. */
@@ -76,7 +76,7 @@ final class SteppedCluster implements AutoCloseable {
         private @Nullable WholeMember member;
         private @Nullable Links links;
 
-        WholeMember member() {
+        public WholeMember member() {
             return Objects.requireNonNull(member);
         }
 
@@ -88,7 +88,7 @@ final class SteppedCluster implements AutoCloseable {
             return Objects.requireNonNull(links);
         }
 
-        void start(String... more) {
+        public void start(String... more) {
             List<String> flags = new ArrayList<>(List.of(more));
             flags.addAll(
                     List.of(
@@ -129,7 +129,7 @@ final class SteppedCluster implements AutoCloseable {
                     });
         }
 
-        void kill() {
+        public void kill() {
             SimulatedDisk old = disk;
             disk = old.kill();
             member().drop();
@@ -152,7 +152,7 @@ final class SteppedCluster implements AutoCloseable {
     }
 
     /** Starts a new cluster, which the first of its members leads. */
-    List<Node> found(int size, String... flags) {
+    public List<Node> found(int size, String... flags) {
         for (int i = 0; i < size; i++) {
             nodes.add(new Node());
         }
@@ -165,7 +165,7 @@ final class SteppedCluster implements AutoCloseable {
     }
 
     /** Adds a member and starts it. */
-    Node add(Node at, boolean isLearner) {
+    public Node add(Node at, boolean isLearner, String... flags) {
         Node node = new Node();
         var call = at.member().cluster().add(List.of(node.url), isLearner).toCompletableFuture();
         pass(1);
@@ -174,11 +174,11 @@ final class SteppedCluster implements AutoCloseable {
                 new WholeMember.Joining(
                         added.member().id(), at.member().member().clusterId(), added.members());
         nodes.add(node);
-        node.start();
+        node.start(flags);
         return node;
     }
 
-    void pass(double seconds) {
+    public void pass(double seconds) {
         for (long i = Math.round(seconds * 1e9 / TICK_NANOS); i > 0; i--) {
             nanos += TICK_NANOS;
             var _ = turn(Loop.MAINTENANCE);
@@ -187,7 +187,7 @@ final class SteppedCluster implements AutoCloseable {
     }
 
     /** Runs the members until they are idle, without letting time pass. */
-    void settle() {
+    public void settle() {
         while (turn(Loop.SOCKET) + turn(Loop.RAFT) + turn(Loop.WAL) + turn(Loop.APPLY) > 0
                 || !onTheWay.isEmpty()) {
             for (Sent sent; (sent = onTheWay.poll()) != null; ) {
