@@ -213,6 +213,11 @@ public final class Applier {
             // Count the refusal for the metrics.
             store.quotas().refused();
         }
+        if (!store.quotas().isEmpty()) {
+            // etcd would execute what a quota has refused. Plinth would refuse what was executed
+            // before the first row of the QuotaSwitch.
+            cluster.markDisputedEntry();
+        }
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
             raiseNoSpace.run();
         }

@@ -101,10 +101,12 @@ public final class BackendOpener {
         database.limitCache(() -> options.memoryBytes().getAsLong() / 2);
         // etcd makes the checksums void with its first commit, and its snapshots have none.
         boolean mayBeFromEtcd = !database.hasFoundChecksums();
+        // Only keyspaces have an elastic log, whose segment size follows the load.
+        boolean isKeyspace = options.wal().isElastic();
         Backend backend;
         try {
             backend = Backend.open(database, backendOptions());
-            QuotaSwitch.prepare(backend, mayBeFromEtcd, config.identity().isKeyspace());
+            QuotaSwitch.prepare(backend, mayBeFromEtcd, isKeyspace);
         } catch (RuntimeException e) {
             // The database must be closed, because its lock would stop a repair, or another start
             // in this process.
@@ -119,9 +121,8 @@ public final class BackendOpener {
         if (options.spillBytes() > 0) {
             backend.spillTo(disk, file.resolveSibling(SCRATCH_NAME), options.spillBytes());
         }
-        // Only keyspaces have an elastic log, whose segment size follows the load. Keyspaces are
-        // often idle, so their committer may sleep for long.
-        if (options.wal().isElastic()) {
+        // Keyspaces are often idle, so their committer may sleep for long.
+        if (isKeyspace) {
             backend.restWhenIdle();
         }
         log.info(
