@@ -26,6 +26,7 @@ public final class RuleEvaluation {
     public static final List<String> TOPICS =
             List.of(
                     "members",
+                    "agreement",
                     "leader",
                     "alarms",
                     "disk",
