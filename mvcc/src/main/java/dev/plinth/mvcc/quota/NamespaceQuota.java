@@ -1,5 +1,7 @@
 package dev.plinth.mvcc.quota;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The quota of one key prefix, which the code calls a namespace: its limits and its current usage.
  *
@@ -9,6 +11,7 @@ package dev.plinth.mvcc.quota;
 final class NamespaceQuota {
     private final byte[] prefix;
     private volatile QuotaLimits limits;
+    private volatile @Nullable NamespaceQuota parent;
     private volatile long usedBytes;
     private volatile long keyCount;
 
@@ -20,6 +23,15 @@ final class NamespaceQuota {
     /** The key prefix. Do not change the array. */
     byte[] prefix() {
         return prefix;
+    }
+
+    /** The quota of the next shorter prefix; null if there is none. */
+    @Nullable NamespaceQuota parent() {
+        return parent;
+    }
+
+    void setParent(@Nullable NamespaceQuota newParent) {
+        parent = newParent;
     }
 
     void setLimits(QuotaLimits newLimits) {

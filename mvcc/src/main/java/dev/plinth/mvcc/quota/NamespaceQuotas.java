@@ -47,7 +47,7 @@ public final class NamespaceQuotas {
     private final List<byte[]> changedQuotaKeys = new ArrayList<>();
 
     private final LongAdder refusals = new LongAdder();
-    private volatile QuotaTable table = QuotaTable.EMPTY;
+    private volatile QuotaTable table = new QuotaTable();
     private volatile long settledRevision = UNSETTLED;
 
     /** Creates an instance without quotas. */
@@ -95,15 +95,12 @@ public final class NamespaceQuotas {
     /** Whether a key counts for any quota. */
     public boolean concerns(byte[] key) {
         QuotaTable currentTable = table;
-        return !currentTable.isEmpty() && longestPrefixOf(currentTable, key) != QuotaTable.NONE;
+        return !currentTable.isEmpty() && longestPrefixOf(currentTable, key) != null;
     }
 
-    /**
-     * Position in the table of the longest prefix for which a key counts. The table's parent links
-     * lead from there to the shorter ones.
-     */
-    private static int longestPrefixOf(QuotaTable quotaTable, byte[] key) {
-        return isQuotaKey(key) ? QuotaTable.NONE : quotaTable.longestPrefixOf(key);
+    /** The quota of the longest prefix for which a key counts. Its parents are the others. */
+    private static @Nullable NamespaceQuota longestPrefixOf(QuotaTable quotaTable, byte[] key) {
+        return isQuotaKey(key) ? null : quotaTable.longestPrefixOf(key);
     }
 
     /**
@@ -114,13 +111,12 @@ public final class NamespaceQuotas {
      * @param newSize its new size
      */
     public @Nullable QuotaExcess excess(byte[] key, long oldSize, long newSize) {
-        QuotaTable currentTable = table;
         long addedBytes = newSize - Math.max(0, oldSize);
         long addedKeys = oldSize == LiveKeys.ABSENT ? 1 : 0;
-        for (int i = longestPrefixOf(currentTable, key);
-                i != QuotaTable.NONE;
-                i = currentTable.parent(i)) {
-            NamespaceUsage usage = currentTable.at(i).usage();
+        for (NamespaceQuota quota = longestPrefixOf(table, key);
+                quota != null;
+                quota = quota.parent()) {
+            NamespaceUsage usage = quota.usage();
             if (usage.exceededBy(addedBytes, addedKeys)) {
                 return new QuotaExcess(usage, addedBytes, addedKeys);
             }
@@ -145,14 +141,13 @@ public final class NamespaceQuotas {
      * @param newSize {@link LiveKeys#ABSENT} if it no longer exists
      */
     public void changed(byte[] key, long oldSize, long newSize) {
-        QuotaTable currentTable = table;
         settledRevision = UNSETTLED;
         long addedBytes = Math.max(0, newSize) - Math.max(0, oldSize);
         int addedKeys = (newSize == LiveKeys.ABSENT ? 0 : 1) - (oldSize == LiveKeys.ABSENT ? 0 : 1);
-        for (int i = longestPrefixOf(currentTable, key);
-                i != QuotaTable.NONE;
-                i = currentTable.parent(i)) {
-            currentTable.at(i).add(addedBytes, addedKeys);
+        for (NamespaceQuota quota = longestPrefixOf(table, key);
+                quota != null;
+                quota = quota.parent()) {
+            quota.add(addedBytes, addedKeys);
         }
     }
 
@@ -192,26 +187,16 @@ public final class NamespaceQuotas {
 
     /** Creates or changes the quota of a prefix, or removes it if {@code limits} is null. */
     private void setQuota(byte[] prefix, @Nullable QuotaLimits limits, LiveKeys state) {
-        List<NamespaceQuota> quotas = new ArrayList<>(table.all());
-        NamespaceQuota existing =
-                quotas.stream()
-                        .filter(quota -> Arrays.equals(quota.prefix(), prefix))
-                        .findFirst()
-                        .orElse(null);
+        NamespaceQuota existing = table.get(prefix);
         if (existing != null && limits != null) {
             existing.setLimits(limits);
-            return;
-        }
-        if (existing != null) {
-            quotas.remove(existing);
+        } else if (existing != null) {
+            table.remove(existing);
         } else if (limits != null) {
             NamespaceQuota quota = new NamespaceQuota(prefix, limits);
             visitCountedKeys(prefix, state, (_, size) -> quota.add(size, /* addedKeys= */ 1));
-            quotas.add(quota);
-        } else {
-            return;
+            table.add(quota);
         }
-        table = new QuotaTable(quotas);
     }
 
     /** Reads the quotas of a store and counts their usage, after a start or a snapshot. */
@@ -219,39 +204,39 @@ public final class NamespaceQuotas {
         settledRevision = UNSETTLED;
         changedQuotaKeys.clear();
         List<byte[]> quotaKeys = new ArrayList<>();
-        state.visit(QUOTA_KEY_PREFIX, endOf(QUOTA_KEY_PREFIX), (key, _) -> quotaKeys.add(key));
-        List<NamespaceQuota> quotas = new ArrayList<>();
+        state.visit(
+                QUOTA_KEY_PREFIX,
+                QuotaTable.endOf(QUOTA_KEY_PREFIX),
+                (key, _) -> quotaKeys.add(key));
+        QuotaTable restored = new QuotaTable();
         for (byte[] key : quotaKeys) {
             QuotaLimits limits = limitsOf(key, state);
             if (limits != null) {
-                quotas.add(new NamespaceQuota(prefixOf(key), limits));
+                restored.add(new NamespaceQuota(prefixOf(key), limits));
             }
         }
-        QuotaTable restored = new QuotaTable(quotas);
-        for (int i = 0; i < quotas.size(); i++) {
+        for (NamespaceQuota quota : restored.all()) {
             // Visit only the outermost prefixes. That also counts their keys for the nested ones.
-            if (restored.parent(i) == QuotaTable.NONE) {
+            if (quota.parent() == null) {
                 visitCountedKeys(
-                        restored.at(i).prefix(),
-                        state,
-                        (key, size) -> countKey(restored, key, size));
+                        quota.prefix(), state, (key, size) -> countKey(restored, key, size));
             }
         }
         table = restored;
     }
 
     private static void countKey(QuotaTable quotaTable, byte[] key, long size) {
-        for (int i = quotaTable.longestPrefixOf(key);
-                i != QuotaTable.NONE;
-                i = quotaTable.parent(i)) {
-            quotaTable.at(i).add(size, /* addedKeys= */ 1);
+        for (NamespaceQuota quota = longestPrefixOf(quotaTable, key);
+                quota != null;
+                quota = quota.parent()) {
+            quota.add(size, /* addedKeys= */ 1);
         }
     }
 
     private static void visitCountedKeys(byte[] prefix, LiveKeys state, LiveKeys.Visitor visitor) {
         state.visit(
                 prefix,
-                endOf(prefix),
+                QuotaTable.endOf(prefix),
                 (key, size) -> {
                     if (!isQuotaKey(key)) {
                         visitor.visit(key, size);
@@ -261,18 +246,5 @@ public final class NamespaceQuotas {
 
     private static byte[] prefixOf(byte[] quotaKey) {
         return Arrays.copyOfRange(quotaKey, QUOTA_KEY_PREFIX.length, quotaKey.length);
-    }
-
-    /** The first key after all keys with a prefix; empty if there is none. */
-    private static byte[] endOf(byte[] prefix) {
-        int length = prefix.length;
-        while (length > 0 && prefix[length - 1] == (byte) 0xFF) {
-            length--;
-        }
-        byte[] end = Arrays.copyOf(prefix, length);
-        if (length > 0) {
-            end[length - 1]++;
-        }
-        return end;
     }
 }

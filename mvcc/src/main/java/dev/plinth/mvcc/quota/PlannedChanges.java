@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.quota;
 
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -12,6 +13,16 @@ import org.jspecify.annotations.Nullable;
  * may use it, and the view of the store that it reads must stay open meanwhile.
  */
 public final class PlannedChanges {
+    /** How the usage of one quota changes. */
+    private record Delta(long bytes, long keys) {
+        Delta plus(Delta other) {
+            return new Delta(bytes + other.bytes, keys + other.keys);
+        }
+    }
+
+    private static final Comparator<NamespaceQuota> BY_PREFIX =
+            Comparator.comparing(NamespaceQuota::prefix, Arrays::compareUnsigned);
+
     private final QuotaTable table;
     private final LiveKeys state;
 
@@ -25,21 +36,17 @@ public final class PlannedChanges {
      */
     private final TreeMap<byte[], byte[]> deletedIntervals = new TreeMap<>(Arrays::compareUnsigned);
 
-    // How deleting the stored keys in these intervals changes each quota's usage, by the quota's
-    // position in the table. The numbers are 0 or negative.
-    private final long[] deletionByteDeltas;
-    private final long[] deletionKeyDeltas;
+    /** How deleting the stored keys in these intervals changes the quotas that cover them. */
+    private final SortedMap<NamespaceQuota, Delta> deletionDeltas = new TreeMap<>(BY_PREFIX);
 
     PlannedChanges(QuotaTable table, LiveKeys state) {
-        this.deletionByteDeltas = new long[table.all().size()];
-        this.deletionKeyDeltas = new long[deletionByteDeltas.length];
         this.table = table;
         this.state = state;
     }
 
     /** Plans a put. */
     public void put(byte[] key, int valueLength) {
-        if (table.longestPrefixOf(key) != QuotaTable.NONE) {
+        if (table.longestPrefixOf(key) != null) {
             putSizes.put(key, (long) key.length + valueLength);
         }
     }
@@ -56,12 +63,7 @@ public final class PlannedChanges {
                 end,
                 (found, size) -> {
                     if (!isDeleted(found)) {
-                        addChange(
-                                found,
-                                size,
-                                LiveKeys.ABSENT,
-                                deletionByteDeltas,
-                                deletionKeyDeltas);
+                        addChange(found, size, LiveKeys.ABSENT, deletionDeltas);
                     }
                 });
         // Forget the earlier puts of this transaction that the deletion covers.
@@ -100,18 +102,23 @@ public final class PlannedChanges {
     }
 
     /**
-     * Adds the change of one key to {@code byteDeltas} and {@code keyDeltas}, at the position of
-     * each quota that covers it. A negative size means that the key does not exist.
+     * Adds the change of one key to the delta of each quota that covers it. A negative size means
+     * that the key does not exist.
      */
     private void addChange(
-            byte[] key, long oldSize, long newSize, long[] byteDeltas, long[] keyDeltas) {
+            byte[] key, long oldSize, long newSize, Map<NamespaceQuota, Delta> deltas) {
         // The keys that define the quotas do not count against them.
         if (NamespaceQuotas.isQuotaKey(key)) {
             return;
         }
-        for (int i = table.longestPrefixOf(key); i != QuotaTable.NONE; i = table.parent(i)) {
-            byteDeltas[i] += Math.max(0, newSize) - Math.max(0, oldSize);
-            keyDeltas[i] += (newSize < 0 ? 0 : 1) - (oldSize < 0 ? 0 : 1);
+        Delta delta =
+                new Delta(
+                        Math.max(0, newSize) - Math.max(0, oldSize),
+                        (newSize < 0 ? 0 : 1) - (oldSize < 0 ? 0 : 1));
+        for (NamespaceQuota quota = table.longestPrefixOf(key);
+                quota != null;
+                quota = quota.parent()) {
+            deltas.merge(quota, delta, Delta::plus);
         }
     }
 
@@ -130,16 +137,16 @@ public final class PlannedChanges {
      * there is none.
      */
     public @Nullable QuotaExcess excess() {
-        long[] byteDeltas = deletionByteDeltas.clone();
-        long[] keyDeltas = deletionKeyDeltas.clone();
+        SortedMap<NamespaceQuota, Delta> deltas = new TreeMap<>(deletionDeltas);
         putSizes.forEach((key, after) -> {
             long before = isDeleted(key) ? LiveKeys.ABSENT : state.sizeOf(key);
-            addChange(key, before, after, byteDeltas, keyDeltas);
+            addChange(key, before, after, deltas);
         });
-        for (int i = 0; i < byteDeltas.length; i++) {
-            NamespaceUsage usage = table.at(i).usage();
-            if (usage.exceededBy(byteDeltas[i], keyDeltas[i])) {
-                return new QuotaExcess(usage, byteDeltas[i], keyDeltas[i]);
+        for (Map.Entry<NamespaceQuota, Delta> changed : deltas.entrySet()) {
+            NamespaceUsage usage = changed.getKey().usage();
+            Delta delta = changed.getValue();
+            if (usage.exceededBy(delta.bytes(), delta.keys())) {
+                return new QuotaExcess(usage, delta.bytes(), delta.keys());
             }
         }
         return null;
