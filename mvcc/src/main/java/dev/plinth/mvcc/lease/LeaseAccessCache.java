@@ -2,19 +2,30 @@ package dev.plinth.mvcc.lease;
 
 import dev.plinth.mvcc.codec.ByteKey;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers the last user who has passed the permission check for all keys of a lease, so that the
- * next check only needs the keys that were attached since. Guarded by the lessor's lock.
+ * Remembers the last users who have passed the permission check for all keys of a lease, so that
+ * their next check only needs the keys that were attached since. Guarded by the lessor's lock.
  */
 final class LeaseAccessCache {
-    /** Who passed the last check; null if no one is remembered. */
-    private @Nullable Object authorizedUser;
+    /**
+     * A lease remembers one further user for this many keys, so that its heap stays in proportion.
+     */
+    private static final int KEYS_PER_USER = 16;
 
+    private static final int USERS_MAX = 64;
+
+    /** The {@link #attachmentCount} at each user's last check, with the oldest check first. */
+    private final SequencedMap<Object, Long> checks = new LinkedHashMap<>(2);
+
+    private int usersMax = 1;
+
+    /** The last attached keys, at least those since the oldest check. */
     private final List<ByteKey> attachedSinceCheck = new ArrayList<>(0);
 
     /** How many keys have been attached during the life of this object. */
@@ -27,7 +38,8 @@ final class LeaseAccessCache {
      */
     void onKeyAttached(ByteKey key, int keyCount) {
         attachmentCount++;
-        if (authorizedUser == null) {
+        usersMax = Math.min(USERS_MAX, 1 + keyCount / KEYS_PER_USER);
+        if (checks.isEmpty()) {
             return;
         }
         if (attachedSinceCheck.size() >= keyCount) {
@@ -40,7 +52,7 @@ final class LeaseAccessCache {
     }
 
     private void forget() {
-        authorizedUser = null;
+        checks.clear();
         attachedSinceCheck.clear();
     }
 
@@ -54,14 +66,19 @@ final class LeaseAccessCache {
      * @param all the lease's current keys. Those that are no longer attached need no check
      */
     Stream<ByteKey> uncheckedKeys(Object who, Set<ByteKey> all) {
-        return who.equals(authorizedUser)
-                ? attachedSinceCheck.stream().filter(all::contains)
-                : all.stream();
+        Long checked = checks.get(who);
+        if (checked == null) {
+            return all.stream();
+        }
+        int end = attachedSinceCheck.size();
+        return attachedSinceCheck.subList(end - (int) (attachmentCount - checked), end).stream()
+                .filter(all::contains);
     }
 
     /** Whether {@code who} has passed, and no key has been attached since. */
     boolean isFullyCheckedFor(Object who) {
-        return attachedSinceCheck.isEmpty() && who.equals(authorizedUser);
+        Long checked = checks.get(who);
+        return checked != null && checked == attachmentCount;
     }
 
     /**
@@ -70,9 +87,15 @@ final class LeaseAccessCache {
      * @param attachmentsBefore the result of {@link #attachmentCount()} when the check began
      */
     void recordPassedCheck(Object who, long attachmentsBefore) {
-        if (attachmentCount == attachmentsBefore) {
-            forget();
-            authorizedUser = who;
+        if (attachmentCount != attachmentsBefore) {
+            return;
+        }
+        checks.putLast(who, attachmentCount);
+        while (checks.size() > usersMax) {
+            checks.pollFirstEntry();
+        }
+        if (checks.size() == 1) {
+            attachedSinceCheck.clear();
         }
     }
 }

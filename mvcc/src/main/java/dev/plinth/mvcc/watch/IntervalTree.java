@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.watch;
 
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -8,32 +9,31 @@ import org.jspecify.annotations.Nullable;
  * Finds the range watchers whose interval contains a key. It holds distinct intervals [low, high),
  * each with a group of watchers. An empty high means no end.
  *
- * <p>This is a treap: a search tree by (low, high) that is also a heap by priority, which keeps it
- * balanced whatever the order of insertion. Each node stores the greatest upper end in its subtree,
- * including its own, so a search can skip intervals that end before the key. The priorities come
- * from a fixed sequence; the tree's shape does not affect results. Guarded by the lock of {@link
- * WatchHub}.
+ * <p>This is an AVL tree, sorted by (low, high), so no order of insertion can make it deep. Each
+ * node stores the greatest upper end in its subtree, including its own, so a search can skip
+ * intervals that end before the key. Guarded by the lock of {@link WatchHub}.
  */
 final class IntervalTree {
 
     private static final class Node {
         final byte[] low;
         final byte[] high;
-        final int priority;
-        WatcherGroup group;
+        final WatcherGroup group;
+        int height = 1;
         byte[] greatestHigh;
         @Nullable Node left;
         @Nullable Node right;
 
-        Node(WatcherGroup group, byte[] high, int priority) {
+        Node(WatcherGroup group, byte[] high) {
             this.low = group.key;
             this.high = high;
             this.group = group;
-            this.priority = priority;
             this.greatestHigh = high;
         }
 
-        void updateGreatestHigh() {
+        /** Computes the height and the greatest end again, after the children have changed. */
+        void update() {
+            height = 1 + Math.max(heightOf(left), heightOf(right));
             byte[] greatest = high;
             Node leftChild = left;
             if (leftChild != null && compareHigh(leftChild.greatestHigh, greatest) > 0) {
@@ -48,15 +48,14 @@ final class IntervalTree {
     }
 
     private @Nullable Node root;
-    private int priorityState = 0x9E3779B9;
 
     /** Adds the interval from the group's key to {@code high}. It must not be in the tree yet. */
     void add(WatcherGroup group, byte[] high) {
-        // A fixed xorshift sequence.
-        priorityState ^= priorityState << 13;
-        priorityState ^= priorityState >>> 17;
-        priorityState ^= priorityState << 5;
-        root = insert(root, new Node(group, high, priorityState));
+        root = insert(root, new Node(group, high));
+    }
+
+    int height() {
+        return heightOf(root);
     }
 
     void remove(byte[] low, byte[] high) {
@@ -127,20 +126,11 @@ final class IntervalTree {
             return added;
         }
         if (compare(added.low, added.high, node) < 0) {
-            Node left = insert(node.left, added);
-            node.left = left;
-            if (left.priority < node.priority) {
-                return rotateRight(node, left);
-            }
+            node.left = insert(node.left, added);
         } else {
-            Node right = insert(node.right, added);
-            node.right = right;
-            if (right.priority < node.priority) {
-                return rotateLeft(node, right);
-            }
+            node.right = insert(node.right, added);
         }
-        node.updateGreatestHigh();
-        return node;
+        return balance(node);
     }
 
     private static @Nullable Node remove(@Nullable Node node, byte[] low, byte[] high) {
@@ -156,40 +146,60 @@ final class IntervalTree {
         } else {
             node.right = remove(node.right, low, high);
         }
-        node.updateGreatestHigh();
-        return node;
+        return balance(node);
     }
 
     private static @Nullable Node merge(@Nullable Node left, @Nullable Node right) {
-        if (left == null) {
-            return right;
-        }
         if (right == null) {
             return left;
         }
-        if (left.priority < right.priority) {
-            left.right = merge(left.right, right);
-            left.updateGreatestHigh();
-            return left;
+        Node first = right;
+        while (first.left != null) {
+            first = first.left;
         }
-        right.left = merge(left, right.left);
-        right.updateGreatestHigh();
-        return right;
+        first.right = remove(right, first.low, first.high);
+        first.left = left;
+        return balance(first);
+    }
+
+    private static int heightOf(@Nullable Node node) {
+        return node == null ? 0 : node.height;
+    }
+
+    /** Returns the node that takes the place of one whose children may differ in height by 2. */
+    private static Node balance(Node node) {
+        Node left = node.left;
+        Node right = node.right;
+        if (left != null && left.height > heightOf(right) + 1) {
+            Node inner = left.right;
+            boolean isInnerHigher = inner != null && inner.height > heightOf(left.left);
+            return rotateRight(
+                    node, isInnerHigher ? rotateLeft(left, Objects.requireNonNull(inner)) : left);
+        }
+        if (right != null && right.height > heightOf(left) + 1) {
+            Node inner = right.left;
+            boolean isInnerHigher = inner != null && inner.height > heightOf(right.right);
+            return rotateLeft(
+                    node,
+                    isInnerHigher ? rotateRight(right, Objects.requireNonNull(inner)) : right);
+        }
+        node.update();
+        return node;
     }
 
     private static Node rotateRight(Node node, Node left) {
         node.left = left.right;
         left.right = node;
-        node.updateGreatestHigh();
-        left.updateGreatestHigh();
+        node.update();
+        left.update();
         return left;
     }
 
     private static Node rotateLeft(Node node, Node right) {
         node.right = right.left;
         right.left = node;
-        node.updateGreatestHigh();
-        right.updateGreatestHigh();
+        node.update();
+        right.update();
         return right;
     }
 

@@ -219,12 +219,19 @@ public final class WatchHub {
             case BEHIND -> behind.add(watcher);
             case DONE -> {}
         }
+        watcher.stream.recheck(watcher);
         slowWatcherCount = behind.size();
         watcherCount = synced.watcherCount() + behind.size();
     }
 
     void wakeUp() {
         wakeUp.run();
+    }
+
+    /** Notes that a stream has room again. This one needs no lock. */
+    void resumed(WatchStream stream) {
+        behind.resumed(stream);
+        wakeUp();
     }
 
     // --- called by the apply loop ---
@@ -419,6 +426,8 @@ public final class WatchHub {
             long firstMissedRevision = Math.max(watcher.nextRevision, from);
             if (firstMissedRevision <= revision) {
                 fallBehind(watcher, firstMissedRevision);
+            } else {
+                watcher.stream.recheck(watcher);
             }
         }
     }

@@ -3,7 +3,9 @@ package dev.plinth.mvcc.watch;
 import dev.plinth.mvcc.error.MvccException.Reason;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedSet;
 
 /**
  * Creates and cancels the watchers of one client stream, and passes their events and progress
@@ -26,6 +28,10 @@ public final class WatchStream implements AutoCloseable {
 
     // Guarded by the hub's lock.
     private final Map<Long, Watcher> watchers = new HashMap<>();
+
+    /** Contains each watcher that is not in sync, so that a request for progress skips the rest. */
+    private final SequencedSet<Watcher> maybeNotInSync = new LinkedHashSet<>();
+
     private long nextId;
     private boolean closed;
     private boolean needsFlush;
@@ -101,6 +107,7 @@ public final class WatchStream implements AutoCloseable {
                 return false;
             }
             hub.remove(watcher);
+            maybeNotInSync.remove(watcher);
             return true;
         } finally {
             hub.unlock();
@@ -130,7 +137,10 @@ public final class WatchStream implements AutoCloseable {
     public boolean requestProgressAll() {
         hub.lock();
         try {
-            if (watchers.isEmpty() || !watchers.values().stream().allMatch(this::isInSync)) {
+            while (!maybeNotInSync.isEmpty() && isInSync(maybeNotInSync.getFirst())) {
+                maybeNotInSync.removeFirst();
+            }
+            if (watchers.isEmpty() || !maybeNotInSync.isEmpty()) {
                 return false;
             }
             boolean taken = sink.progress(ALL_WATCHERS, hub.revision());
@@ -158,7 +168,7 @@ public final class WatchStream implements AutoCloseable {
     @SuppressWarnings("NonAtomicVolatileUpdate")
     public void resume() {
         resumeCount++;
-        hub.wakeUp();
+        hub.resumed(this);
     }
 
     /** Ends all watchers of the stream. */
@@ -169,12 +179,20 @@ public final class WatchStream implements AutoCloseable {
             closed = true;
             watchers.values().forEach(hub::remove);
             watchers.clear();
+            maybeNotInSync.clear();
         } finally {
             hub.unlock();
         }
     }
 
     // --- for the hub; call these with its lock held ---
+
+    /** Call this whenever a watcher may have got out of sync. */
+    void recheck(Watcher watcher) {
+        if (!isInSync(watcher)) {
+            maybeNotInSync.add(watcher);
+        }
+    }
 
     boolean isBlocked() {
         return resumeCountAtRejection == resumeCount;

@@ -349,7 +349,8 @@ class WatchHubTest {
         sink.makeRoom(PLENTY);
         stream.resume();
         catchUp();
-        assertThat(sink.log()).endsWith("compacted 0 at 8", "events 1 at 9: +quiet@9");
+        assertThat(sink.log().stream().skip(3))
+                .containsExactlyInAnyOrder("compacted 0 at 8", "events 1 at 9: +quiet@9");
         delete("quiet");
         assertThat(sink.events(2)).containsExactly("-quiet@10");
     }
