@@ -198,7 +198,7 @@ public final class AuthApplier {
         }
         // This takes the map's own String object, since a copy of a long name for each token would
         // fill the heap.
-        String name = store.state().users.tailMap(request.getName()).firstKey();
+        String name = store.state().users.sharedKey(request.getName());
         String token = store.tokens().assign(request.getSimpleToken(), name, index);
         return AuthenticateResponse.newBuilder().setToken(token).build();
     }

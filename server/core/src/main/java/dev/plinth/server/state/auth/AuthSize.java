@@ -10,7 +10,10 @@ import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Estimates the heap that users and roles take. Add all roles before the first user. */
 public final class AuthSize {
@@ -18,7 +21,10 @@ public final class AuthSize {
      * The heap for one permission of one user. Each user has its own tree of the permissions of all
      * its roles.
      */
-    private static final long USER_PERMISSION_BYTES = 288;
+    private static final long USER_PERMISSION_BYTES = 80;
+
+    /** The heap for the interval of one permission, which the trees of all users share. */
+    private static final long INTERVAL_BYTES = 208;
 
     /** The heap for one user or role, apart from its content. */
     private static final long USER_OR_ROLE_BYTES = 512;
@@ -45,6 +51,7 @@ public final class AuthSize {
     private static final int UNCOUNTED_HASH_CHARS_MAX = 128;
 
     private final Map<String, Integer> permissionCounts = new HashMap<>();
+    private final Set<String> heldRoles = new HashSet<>();
     private long bytes;
 
     public long bytes() {
@@ -53,39 +60,55 @@ public final class AuthSize {
 
     /** Adds a stored role. Throws an {@link IllegalStateException} if it is damaged. */
     public void addRole(byte[] key, byte[] value) {
-        add(AuthNames.decode(key, 0, key.length), AuthStore.parseRole(value));
+        Role role = AuthStore.parseRole(value);
+        permissionCounts.put(AuthNames.decode(key, 0, key.length), role.getKeyPermissionCount());
+        bytes += of(role, /* holders= */ 0);
     }
 
     /** Adds a stored user. Throws an {@link IllegalStateException} if it is damaged. */
     public void addUser(byte[] value) {
-        add(AuthStore.parseUser(value));
-    }
-
-    private void add(String name, Role role) {
-        permissionCounts.put(name, role.getKeyPermissionCount());
-        bytes += USER_OR_ROLE_BYTES + HEAP_PER_NAME_BYTE * role.getName().size();
-        for (Permission permission : role.getKeyPermissionList()) {
-            bytes += LIST_ITEM_BYTES + permission.getSerializedSize();
-        }
-    }
-
-    private void add(User user) {
-        bytes += USER_OR_ROLE_BYTES + HEAP_PER_NAME_BYTE * user.getSerializedSize();
-        bytes +=
-                HEAP_PER_UNKNOWN_FIELD_BYTE
-                        * user.getOptions().getUnknownFields().getSerializedSize();
+        User user = AuthStore.parseUser(value);
+        bytes += of(user);
         for (String role : user.getRolesList()) {
-            bytes +=
-                    LIST_ITEM_BYTES
-                            + USER_PERMISSION_BYTES * permissionCounts.getOrDefault(role, 0);
+            int permissions = permissionCounts.getOrDefault(role, 0);
+            boolean isFirstHolder = permissions > 0 && heldRoles.add(role);
+            bytes += permissions * (USER_PERMISSION_BYTES + (isFirstHolder ? INTERVAL_BYTES : 0));
         }
     }
 
-    static long of(AuthState state) {
-        AuthSize size = new AuthSize();
-        state.roles.forEach(size::add);
-        state.users.values().forEach(size::add);
-        return size.bytes;
+    /** The heap for a role, with what it takes for the users who hold it; 0 for null. */
+    static long of(@Nullable Role role, int holders) {
+        if (role == null) {
+            return 0;
+        }
+        long sum = USER_OR_ROLE_BYTES + HEAP_PER_NAME_BYTE * role.getName().size();
+        for (Permission permission : role.getKeyPermissionList()) {
+            sum += LIST_ITEM_BYTES + permission.getSerializedSize();
+        }
+        return sum + role.getKeyPermissionCount() * perPermission(holders);
+    }
+
+    /** The heap that a role takes for one further user, if {@code holders} have it; 0 for null. */
+    static long ofNextHolder(@Nullable Role role, int holders) {
+        return role == null
+                ? 0
+                : role.getKeyPermissionCount()
+                        * (perPermission(holders + 1L) - perPermission(holders));
+    }
+
+    private static long perPermission(long holders) {
+        return holders == 0 ? 0 : INTERVAL_BYTES + USER_PERMISSION_BYTES * holders;
+    }
+
+    /** The heap for a user, without the permissions of its roles; 0 for null. */
+    static long of(@Nullable User user) {
+        return user == null
+                ? 0
+                : USER_OR_ROLE_BYTES
+                        + HEAP_PER_NAME_BYTE * user.getSerializedSize()
+                        + HEAP_PER_UNKNOWN_FIELD_BYTE
+                                * user.getOptions().getUnknownFields().getSerializedSize()
+                        + LIST_ITEM_BYTES * user.getRolesCount();
     }
 
     /**
@@ -111,16 +134,14 @@ public final class AuthSize {
                 Role role = state.roles.getOrDefault(grant.getRole(), Role.getDefaultInstance());
                 yield LIST_ITEM_BYTES
                         + requestHeapBytes
-                        + USER_PERMISSION_BYTES * (role.getKeyPermissionCount() + pendingRequests);
+                        + ofNextHolder(role, state.holdersOf(grant.getRole()).size())
+                        + perPermission(1) * pendingRequests;
             }
             case AuthRoleGrantPermissionRequest grant -> {
-                long usersWithRole =
-                        state.users.values().stream()
-                                .filter(user -> user.getRolesList().contains(grant.getName()))
-                                .count();
+                long usersWithRole = state.holdersOf(grant.getName()).size();
                 yield LIST_ITEM_BYTES
                         + requestHeapBytes
-                        + USER_PERMISSION_BYTES * (usersWithRole + pendingRequests);
+                        + perPermission(usersWithRole + pendingRequests);
             }
             default -> 0;
         };

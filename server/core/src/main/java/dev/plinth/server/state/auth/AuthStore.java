@@ -7,12 +7,14 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.authpb.Role;
 import dev.plinth.api.authpb.User;
+import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
+import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.ByteBuffer;
-import java.util.TreeMap;
+import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -52,9 +54,7 @@ public final class AuthStore {
         this.passwords = passwords;
         this.state = read(backend);
         if (state.revision == 0) {
-            state =
-                    new AuthState(
-                            /* enabled= */ false, /* revision= */ 1, state.users, state.roles);
+            state = state.with(/* newEnabled= */ false, /* newRevision= */ 1);
             backend.beginMaintenance();
             putRevision(1);
             backend.endMaintenance();
@@ -71,21 +71,26 @@ public final class AuthStore {
     private static AuthState read(Backend backend) {
         byte[] enabled = backend.get(SchemaBucket.AUTH, ENABLED_KEY);
         byte[] revision = backend.get(SchemaBucket.AUTH, REVISION_KEY);
-        TreeMap<String, User> users = new TreeMap<>(AuthState.NAME_ORDER);
-        TreeMap<String, Role> roles = new TreeMap<>(AuthState.NAME_ORDER);
-        backend.forEach(
-                SchemaBucket.AUTH_USERS,
-                (key, value) -> users.put(AuthNames.decode(key, 0, key.length), parseUser(value)));
+        AuthState[] loaded = {
+            new AuthState(
+                    enabled != null && enabled.length == 1 && enabled[0] == 1,
+                    revision == null || revision.length != Long.BYTES
+                            ? 0
+                            : ByteBuffer.wrap(revision).getLong())
+        };
         backend.forEach(
                 SchemaBucket.AUTH_ROLES,
-                (key, value) -> roles.put(AuthNames.decode(key, 0, key.length), parseRole(value)));
-        return new AuthState(
-                enabled != null && enabled.length == 1 && enabled[0] == 1,
-                revision == null || revision.length != Long.BYTES
-                        ? 0
-                        : ByteBuffer.wrap(revision).getLong(),
-                users,
-                roles);
+                (key, value) ->
+                        loaded[0] =
+                                loaded[0].withRole(
+                                        AuthNames.decode(key, 0, key.length), parseRole(value)));
+        backend.forEach(
+                SchemaBucket.AUTH_USERS,
+                (key, value) ->
+                        loaded[0] =
+                                loaded[0].withUser(
+                                        AuthNames.decode(key, 0, key.length), parseUser(value)));
+        return loaded[0];
     }
 
     static User parseUser(byte[] value) {
@@ -114,7 +119,7 @@ public final class AuthStore {
 
     /** Estimates the heap that the users and roles take. */
     public long heapBytes() {
-        return state.heapBytes();
+        return state.heapBytes;
     }
 
     /**
@@ -125,6 +130,17 @@ public final class AuthStore {
      */
     public long growthBytes(MessageLite request, int pendingRequests) {
         return AuthSize.growthBytes(state, request, pendingRequests);
+    }
+
+    /** The size of the stored role or user that a grant would write again; otherwise 0. */
+    public long rewrittenBytes(MessageLite request) {
+        MessageLite stored =
+                switch (request) {
+                    case AuthRoleGrantPermissionRequest grant -> state.roles.get(grant.getName());
+                    case AuthUserGrantRoleRequest grant -> state.users.get(grant.getUser());
+                    default -> null;
+                };
+        return stored == null ? 0 : stored.getSerializedSize();
     }
 
     public boolean isEnabled() {
@@ -233,17 +249,19 @@ public final class AuthStore {
      */
     void setEnabled(boolean enabled) {
         backend.put(SchemaBucket.AUTH, ENABLED_KEY.clone(), new byte[] {(byte) (enabled ? 1 : 0)});
-        state = new AuthState(enabled, state.revision, state.users, state.roles);
-        if (!enabled) {
+        AuthState changed = state.with(enabled, state.revision);
+        if (enabled) {
+            state = changed;
+        } else {
+            publishAtNextRevision(changed);
             tokens.forgetAll();
-            incrementRevision();
         }
     }
 
-    private void incrementRevision() {
-        long revision = state.revision + 1;
+    private void publishAtNextRevision(AuthState changed) {
+        long revision = changed.revision + 1;
         putRevision(revision);
-        state = new AuthState(state.enabled, revision, state.users, state.roles);
+        state = changed.with(changed.enabled, revision);
     }
 
     private void putRevision(long revision) {
@@ -255,44 +273,29 @@ public final class AuthStore {
 
     /** Stores a user, or deletes it if {@code user} is null. Increments the auth revision. */
     void putUser(String name, @Nullable User user) {
-        TreeMap<String, User> users = new TreeMap<>(state.users);
         if (user == null) {
-            users.remove(name);
             backend.delete(SchemaBucket.AUTH_USERS, AuthNames.encode(name));
         } else {
-            users.put(name, user);
             backend.put(SchemaBucket.AUTH_USERS, AuthNames.encode(name), AuthNames.encode(user));
         }
-        state = new AuthState(state.enabled, state.revision, users, state.roles);
-        incrementRevision();
+        publishAtNextRevision(state.withUser(name, user));
     }
 
     /** Stores a role, and increments the auth revision. */
     void putRole(String name, Role role) {
-        TreeMap<String, Role> roles = new TreeMap<>(state.roles);
-        roles.put(name, role);
         backend.put(SchemaBucket.AUTH_ROLES, AuthNames.encode(name), role.toByteArray());
-        state = new AuthState(state.enabled, state.revision, state.users, roles);
-        incrementRevision();
+        publishAtNextRevision(state.withRole(name, role));
     }
 
     /** Deletes a role, including from all users, as a single change. */
     void removeRole(String name, UnaryOperator<User> withoutRole) {
-        TreeMap<String, Role> roles = new TreeMap<>(state.roles);
-        roles.remove(name);
         backend.delete(SchemaBucket.AUTH_ROLES, AuthNames.encode(name));
-        TreeMap<String, User> users = new TreeMap<>(state.users);
-        state.users.forEach((userName, user) -> {
-            if (user.getRolesList().contains(name)) {
-                User changed = withoutRole.apply(user);
-                users.put(userName, changed);
-                backend.put(
-                        SchemaBucket.AUTH_USERS,
-                        AuthNames.encode(userName),
-                        AuthNames.encode(changed));
-            }
-        });
-        state = new AuthState(state.enabled, state.revision, users, roles);
-        incrementRevision();
+        AuthState changed = state.withRole(name, /* role= */ null);
+        for (String holder : state.holdersOf(name).keySet()) {
+            User user = withoutRole.apply(Objects.requireNonNull(state.users.get(holder)));
+            backend.put(SchemaBucket.AUTH_USERS, AuthNames.encode(holder), AuthNames.encode(user));
+            changed = changed.withUser(holder, user);
+        }
+        publishAtNextRevision(changed);
     }
 }

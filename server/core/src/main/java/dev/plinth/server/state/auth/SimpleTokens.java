@@ -21,12 +21,27 @@ public final class SimpleTokens implements Tokens {
 
     private static final String ALPHABET = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
-    private record Entry(String user, long expiresNanos) {}
+    /** What all tokens of a user share, so that they can be revoked without a search. */
+    private static final class Owner {
+        final String user;
+        volatile boolean isRevoked;
+
+        Owner(String user) {
+            this.user = user;
+        }
+    }
+
+    private record Entry(Owner owner, long expiresNanos) {
+        boolean isValid(long nowNanos) {
+            return !owner.isRevoked && expiresNanos - nowNanos > 0;
+        }
+    }
 
     private final long ttlNanos;
     private final Clock clock;
     private final RandomGenerator random;
     private final Map<String, Entry> entriesByToken = new ConcurrentHashMap<>();
+    private final Map<String, Owner> ownersByUser = new ConcurrentHashMap<>();
 
     /**
      * @param random must be unpredictable
@@ -68,8 +83,8 @@ public final class SimpleTokens implements Tokens {
     @Override
     public String assign(String prefix, String user, long index) {
         String token = prefix + "." + Long.toUnsignedString(index);
-        // The name is interned, because each login brings its own copy, which may be long.
-        entriesByToken.put(token, new Entry(user.intern(), clock.monotonicNanos() + ttlNanos));
+        Owner owner = ownersByUser.computeIfAbsent(user, Owner::new);
+        entriesByToken.put(token, new Entry(owner, clock.monotonicNanos() + ttlNanos));
         return token;
     }
 
@@ -89,21 +104,25 @@ public final class SimpleTokens implements Tokens {
     public Caller callerOf(String token, long authRevision) throws RefusedException {
         long now = clock.monotonicNanos();
         Entry entry = entriesByToken.get(token);
-        if (entry == null || entry.expiresNanos() - now <= 0) {
+        if (entry == null || !entry.isValid(now)) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_TOKEN);
         }
-        entriesByToken.replace(token, entry, new Entry(entry.user(), now + ttlNanos));
-        return new Caller(entry.user(), authRevision);
+        entriesByToken.replace(token, entry, new Entry(entry.owner(), now + ttlNanos));
+        return new Caller(entry.owner().user, authRevision);
     }
 
     @Override
     public void forgetUser(String user) {
-        entriesByToken.values().removeIf(entry -> entry.user().equals(user));
+        Owner owner = ownersByUser.remove(user);
+        if (owner != null) {
+            owner.isRevoked = true; // removeExpired frees the tokens
+        }
     }
 
     @Override
     public void forgetAll() {
         entriesByToken.clear();
+        ownersByUser.clear();
     }
 
     @Override
@@ -114,6 +133,6 @@ public final class SimpleTokens implements Tokens {
     @Override
     public void removeExpired() {
         long now = clock.monotonicNanos();
-        entriesByToken.values().removeIf(entry -> entry.expiresNanos() - now <= 0);
+        entriesByToken.values().removeIf(entry -> !entry.isValid(now));
     }
 }

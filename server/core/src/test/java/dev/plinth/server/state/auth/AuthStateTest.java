@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.authpb.User;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -19,10 +18,9 @@ final class AuthStateTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
     private static AuthState atRevision(long revision) {
-        TreeMap<String, User> users = new TreeMap<>(AuthState.NAME_ORDER);
-        users.put("root", User.newBuilder().addRoles("root").build());
-        users.put("ann", User.getDefaultInstance());
-        return new AuthState(true, revision, users, new TreeMap<>(AuthState.NAME_ORDER));
+        return new AuthState(true, revision)
+                .withUser("root", User.newBuilder().addRoles("root").build())
+                .withUser("ann", User.getDefaultInstance());
     }
 
     private static void assertRefused(RefusedException refused, EtcdError error) {
