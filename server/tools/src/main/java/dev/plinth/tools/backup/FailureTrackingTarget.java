@@ -57,6 +57,12 @@ final class FailureTrackingTarget implements Target {
     }
 
     @Override
+    public Items items(String folder, String after) {
+        Items items = target.items(folder, after);
+        return () -> recordingFailure(() -> Optional.ofNullable(items.next())).orElse(null);
+    }
+
+    @Override
     public @Nullable Item last(String folder, String after, Predicate<String> isWanted)
             throws IOException {
         return recordingFailure(() -> Optional.ofNullable(target.last(folder, after, isWanted)))

@@ -201,7 +201,7 @@ public final class Archive {
     public Copy.Run storedRun(String segment, String id) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;
         Copy.Run emptyRun = new Copy.Run(segment, id, /* parts= */ 0);
-        Listing items = new Listing(target, folder, id);
+        Target.Items items = target.items(folder, id);
         int count = 0;
         for (Target.Item item = items.next();
                 item != null && item.name().startsWith(id);
@@ -223,7 +223,7 @@ public final class Archive {
 
     /** The deltas that end at or after an index. */
     public Deltas deltas(String segment, long fromIndex) {
-        Listing items = new Listing(target, segment + Delta.FOLDER, Moment.paddedIndex(fromIndex));
+        Target.Items items = target.items(segment + Delta.FOLDER, Moment.paddedIndex(fromIndex));
         return () -> {
             for (Target.Item item = items.next(); item != null; item = items.next()) {
                 Delta delta = Delta.of(segment, item);

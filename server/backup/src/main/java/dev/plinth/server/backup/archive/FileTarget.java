@@ -42,6 +42,9 @@ public final class FileTarget implements Target {
      */
     private static final int SYNC_BYTES = 128 << 10;
 
+    /** The names of one listing take at most this part of the heap. */
+    private static final int LISTING_HEAP_DIVISOR = 64;
+
     private static final FileAttribute<?> OWNER_ONLY_FILE =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
     private static final FileAttribute<?> OWNER_ONLY_FOLDER =
@@ -240,7 +243,17 @@ public final class FileTarget implements Target {
         return items;
     }
 
-    /** Reads the directory only once. The default method would read it again for each page. */
+    @Override
+    public Items items(String folder, String after) {
+        return new Listing(
+                new DirectoryPages(
+                        (from, max) -> list(folder, from, max),
+                        root.resolve(folder),
+                        Runtime.getRuntime().maxMemory() / LISTING_HEAP_DIVISOR),
+                after);
+    }
+
+    /** Reads the directory only once. The default method would also sort the names. */
     @Override
     public @Nullable Item last(String folder, String after, Predicate<String> isWanted)
             throws IOException {
@@ -279,7 +292,7 @@ public final class FileTarget implements Target {
         return List.copyOf(names);
     }
 
-    private static void visit(Path folder, Consumer<String> visitor) throws IOException {
+    static void visit(Path folder, Consumer<String> visitor) throws IOException {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
             for (Path file : files) {
                 visitor.accept(String.valueOf(file.getFileName()));

@@ -17,6 +17,12 @@ public interface Target extends AutoCloseable {
      */
     record Item(String name, long bytes) {}
 
+    /** Goes through the objects of a folder, in order. Only one thread may use it. */
+    interface Items {
+        /** Returns the next object; null after the last one. */
+        @Nullable Item next() throws IOException;
+    }
+
     /** Stores the first {@code length} bytes durably. Readers see all of them or no object. */
     void put(String name, byte[] data, int length) throws IOException;
 
@@ -30,10 +36,15 @@ public interface Target extends AutoCloseable {
     /** The first {@code max} objects of a folder whose names sort after {@code after}, in order. */
     List<Item> list(String folder, String after, int max) throws IOException;
 
+    /** All objects of a folder whose names sort after {@code after}. They are read as needed. */
+    default Items items(String folder, String after) {
+        return new Listing((from, max) -> list(folder, from, max), after);
+    }
+
     /** The last wanted object of a folder whose name sorts after {@code after}; null for none. */
     default @Nullable Item last(String folder, String after, Predicate<String> isWanted)
             throws IOException {
-        Listing items = new Listing(this, folder, after);
+        Items items = items(folder, after);
         Item last = null;
         for (Item item = items.next(); item != null; item = items.next()) {
             last = isWanted.test(item.name()) ? item : last;
